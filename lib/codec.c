@@ -17,7 +17,6 @@
 struct rli_codec {
     redisReader *reader;
     size_t since_reply; /* bytes fed since the end of the last whole reply */
-    bool line;          /* `reply` was a line, read without hiredis, and is to be given out */
     bool speaks_resp3;
     struct rli_resp3 resp3;
     struct rli_reply reply;
@@ -122,19 +121,23 @@ static void *create_string(const redisReadTask *task, char *text, size_t length)
     return codec;
 }
 
+static void begin_array(struct rli_codec *codec, size_t elements)
+{
+    codec->reply.type = RLI_ARRAY;
+    codec->reply.elements = elements;
+    codec->reply.ints = codec->reply.numbers = 0;
+    codec->reply.values = codec->values;
+    keep_text(codec, "", 0);
+}
+
 static void *create_array(const redisReadTask *task, rli_element_count elements)
 {
     struct rli_codec *codec = codec_of(task);
 
     if (task->type != REDIS_REPLY_ARRAY || elements > RLI_MAX_ELEMENTS || too_deep(task))
         return NULL;
-    if (!task->parent) {
-        codec->reply.type = RLI_ARRAY;
-        codec->reply.elements = (size_t)elements;
-        codec->reply.ints = codec->reply.numbers = 0;
-        codec->reply.values = codec->values;
-        keep_text(codec, "", 0);
-    }
+    if (!task->parent)
+        begin_array(codec, (size_t)elements);
     return codec;
 }
 
@@ -238,28 +241,73 @@ void rli_codec_free(struct rli_codec *codec)
     rli_free(codec);
 }
 
-/* Most answers are "+OK" or a number: at the beginning of what came they need no reader. Returns how long it was; 0: it is something else. */
-static size_t read_line(struct rli_codec *codec, const char *bytes, size_t size)
+/* ":12\r\n": that letter and a number. Returns how long it is; 0: it is something else, or not whole. */
+static size_t read_number(const char *bytes, size_t size, char letter, int64_t *ret_value)
 {
-    struct rli_reply *reply = &codec->reply;
-    int64_t value;
-    size_t digits;
+    size_t digits = size >= 4 && bytes[0] == letter ? read_digits(bytes + 1, size - 1, ret_value) : 0;
 
-    if (codec->line || rli_codec_partial(codec) || size < 4)
-        return 0;
-    if (size >= 5 && memcmp(bytes, "+OK\r\n", 5) == 0) {
-        reply->type = RLI_STATUS;
-        keep_text(codec, "OK", 2);
-        codec->line = true;
-        return 5;
-    }
-    digits = bytes[0] == ':' ? read_digits(bytes + 1, size - 1, &value) : 0;
     if (!digits || (bytes[1] == '0' && digits > 1) || size < digits + 3 || memcmp(bytes + 1 + digits, "\r\n", 2) != 0)
         return 0;
-    reply->type = RLI_INTEGER;
-    reply->integer = value;
-    codec->line = true;
     return digits + 3;
+}
+
+/* The same of "$2\r\nab\r\n". */
+static size_t read_bulk(const char *bytes, size_t size, const char **ret_text, size_t *ret_length)
+{
+    int64_t length = 0;
+    size_t head = read_number(bytes, size, '$', &length);
+
+    if (!head || length > RLI_MAX_TEXT || size < head + (size_t)length + 2 || memcmp(bytes + head + length, "\r\n", 2) != 0)
+        return 0;
+    *ret_text = bytes + head;
+    *ret_length = (size_t)length;
+    return head + (size_t)length + 2;
+}
+
+/* ... and of an array of two of those, like the answer to TIME. */
+static size_t read_pair(struct rli_codec *codec, const char *bytes, size_t size)
+{
+    size_t at = 4, length;
+    const char *text;
+
+    if (memcmp(bytes, "*2\r\n", at) != 0)
+        return 0;
+    begin_array(codec, 2);
+    for (uint32_t i = 0; i < 2; i++) {
+        size_t used = read_bulk(bytes + at, size - at, &text, &length);
+        if (!used)
+            return 0;
+        note_number(codec, i, text, length);
+        add_text(codec, text, length);
+        at += used;
+    }
+    return at;
+}
+
+bool rli_codec_take(struct rli_codec *codec, const char **bytes, size_t *size, struct rli_reply *ret)
+{
+    struct rli_reply *reply = &codec->reply;
+    const char *text;
+    size_t used, length;
+
+    if (*size < 4 || rli_codec_partial(codec))
+        return false;
+    if (*size >= 5 && memcmp(*bytes, "+OK\r\n", 5) == 0) {
+        used = 5;
+        reply->type = RLI_STATUS;
+        keep_text(codec, "OK", 2);
+    } else if ((used = read_number(*bytes, *size, ':', &reply->integer))) {
+        reply->type = RLI_INTEGER;
+    } else if ((used = read_bulk(*bytes, *size, &text, &length))) {
+        reply->type = RLI_BULK;
+        keep_text(codec, text, length);
+    } else if (!(used = read_pair(codec, *bytes, *size))) {
+        return false;
+    }
+    *bytes += used;
+    *size -= used;
+    *ret = *reply;
+    return true;
 }
 
 static bool feed(struct rli_codec *codec, const char *bytes, size_t size)
@@ -273,9 +321,8 @@ bool rli_codec_feed(struct rli_codec *codec, const char *bytes, size_t size)
     const char *end = bytes + size, *piece;
     bool fed = true;
 
-    bytes += read_line(codec, bytes, size);
     if (!codec->speaks_resp3)
-        return bytes == end || feed(codec, bytes, (size_t)(end - bytes));
+        return feed(codec, bytes, size);
     while (fed && bytes < end && !codec->resp3.broken) {
         size = rli_resp3_next(&codec->resp3, &bytes, end, &piece);
         fed = size == 0 || feed(codec, piece, size);
@@ -292,11 +339,6 @@ enum rli_next rli_codec_next(struct rli_codec *codec, struct rli_reply *ret)
 {
     void *object = NULL;
 
-    if (codec->line) {
-        codec->line = false;
-        *ret = codec->reply;
-        return RLI_NEXT_REPLY;
-    }
     if (!rli_codec_partial(codec))
         return RLI_NEXT_NONE;
     if (redisReaderGetReply(codec->reader, &object) != REDIS_OK)

@@ -56,6 +56,7 @@ redlatch_sources = files(
   'login.c',
   'canary.c',
   'close.c',
+  'receive.c',
   'node.c',
   # lock: the handle, a leaf; and what goes to nodes about locks
   'lock.c',

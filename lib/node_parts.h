@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* node_parts.h - what node.c, connect.c, close.c, listen.c and login.c have in common: parts of one node, for nobody else. */
+/* node_parts.h - what the files of a node have in common, for nobody else. */
 #ifndef RLI_NODE_PARTS_H
 #define RLI_NODE_PARTS_H
 
@@ -13,6 +13,7 @@ bool rli_node_write(struct rli_node *node, const struct rli_command *command); /
 /* A request of the node's own was written: it is owed the answer. */
 void rli_node_owed(struct rli_node *node, struct rli_request *request, rli_instant now);
 void rli_node_lose(struct rli_node *node, struct rli_request *request, int outcome, int sys_errno, rli_instant now);
+void rli_node_greeted(struct rli_node *node, const struct rli_reply *reply, rli_instant now); /* an answer to the handshake */
 rli_instant rli_node_next_sweep(const struct rli_node *node, rli_instant now);
 void rli_node_tell(struct rli_node *node, bool up, rli_instant now);
 void rli_node_note_failure(struct rli_node *node, int outcome, int sys_errno, const char *words);
