@@ -104,7 +104,7 @@ static struct crowd *crowd_new(struct nodes *nodes, const struct scene *scene)
     rl_options options;
     rl_options_init(&options);
     options.queue = RL_QUEUE_ON;
-    options.trust = RL_TRUST_ALL;
+    options.trust = nodes->count == 1 ? RL_TRUST_AUTO : RL_TRUST_ALL; /* a plain SET has two more commands behind it */
     options.reserve_ms = scene->reserve_ms;
     crowd->scene = *scene;
     pthread_mutex_init(&crowd->mutex, NULL);

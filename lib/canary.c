@@ -10,6 +10,7 @@
 #include <string.h>
 
 static const rli_span a_moment = 25 * RLI_MS; /* for another client to write the canary of a new server */
+static const rli_span a_rest = 250 * RLI_MS;  /* sooner no server becomes a replica and a master again unseen */
 
 /* ---- Writing it --------------------------------------------------------------------------------------------------------------------- */
 
@@ -199,16 +200,41 @@ void rli_node_ask_first(struct rli_node *node, rli_instant now)
         (void)prove(node, now);
 }
 
+/* Where the canary cannot be read, AUTO works as ALL (D14). */
+static bool is_watched(const struct rli_node *node)
+{
+    return node->env->trust == RLI_TRUST_STRICT || (node->env->trust && !node->trust.blind);
+}
+
 void rli_node_seal(struct rli_node *node, rli_instant now)
 {
     if (node->trust.unproved && node->state == RLI_NODE_READY)
-        node->trust.unproved = !prove(node, now);
+        node->trust.unproved = is_watched(node) && !prove(node, now);
 }
 
-bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request)
+static void want_proof(struct rli_node *node)
 {
-    if (!request->creates || !request->life || node->trust.blind)
+    node->trust.unproved = true;
+    *node->dirty |= rli_bit(node->index);
+}
+
+/* A script tells the time only when it takes the lock, and a step shows only beside an earlier reading. */
+bool rli_node_lets_prove(const struct rli_node *node, rli_instant now)
+{
+    const struct rli_trusted *trust = &node->trust;
+    return !trust->blind && !trust->rested && !node->conn.canary_apart && trust->skew.known &&
+           now < rli_add(trust->skew.at, a_rest);
+}
+
+bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, const struct rli_proof *proof, rli_instant now)
+{
+    if (!request->creates || !request->life || !is_watched(node))
         return false;
+    if (request->proves && rli_node_proves(node, proof, request->sent, request->life, now))
+        return false;
+    node->conn.canary_apart |= request->proves && !proof->canary;
+    if (node->trust.proved_to < request->end)
+        want_proof(node);
     rli_queue_push(&node->trust.granted, request);
     request->state = RLI_REQUEST_OWED;
     return true;
@@ -319,22 +345,22 @@ void rli_node_read_canary(struct rli_node *node, const struct rli_request *reque
         read_clock(node, request, reply);
 }
 
-/* Where that matters: sooner no server becomes a replica and a master again unseen. */
 bool rli_node_has_rested(const struct rli_node *node, rli_instant now)
 {
-    return node->env->trust && rli_add(node->conn.used, 250 * RLI_MS) <= now;
+    return node->env->trust && rli_add(node->conn.used, a_rest) <= now;
 }
 
-/* The same, but the server was not asked. */
-bool rli_node_proves(struct rli_node *node, const struct rli_message *gift, rli_instant asked, rli_span life, rli_instant now)
+bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life, rli_instant now)
 {
     struct rli_trusted *trust = &node->trust;
 
-    if (!node->env->trust)
+    if (!is_watched(node))
         return true;
-    if (trust->rested || rli_node_doubts(node, life, now) || !rli_canary_is(&trust->canary, gift->canary, gift->canary_len))
+    if (trust->rested || trust->lineage.state != RLI_REQUEST_IDLE) /* whose data it has is not known yet */
         return false;
-    see_clock(node, gift->time, asked);
+    if (rli_node_doubts(node, life, now) || !rli_canary_is(&trust->canary, proof->canary, proof->canary_len))
+        return false;
+    see_clock(node, proof->time, asked);
     return !trust->stepped;
 }
 
@@ -345,7 +371,7 @@ bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant 
     static const char denied[] = "NOPERM: trust STRICT has to read its key redlatch-trust, and TIME";
     rli_span left;
 
-    if (!life || node->state != RLI_NODE_READY || (node->trust.blind && node->env->trust != RLI_TRUST_STRICT))
+    if (!life || node->state != RLI_NODE_READY || !is_watched(node))
         return false;
     left = rli_grace_left(&node->trust.memory, &node->env->terms, life, now);
     if (!node->trust.blind && !left)
@@ -369,10 +395,8 @@ bool rli_node_doubts(const struct rli_node *node, rli_span life, rli_instant now
 
 void rli_node_look_again(struct rli_node *node)
 {
-    if (node->state != RLI_NODE_READY || node->trust.proofs[0].state != RLI_REQUEST_IDLE)
-        return;
-    node->trust.unproved = true;
-    *node->dirty |= rli_bit(node->index);
+    if (node->state == RLI_NODE_READY && node->trust.proofs[0].state == RLI_REQUEST_IDLE)
+        want_proof(node);
 }
 
 const char *rli_node_memory(const struct rli_node *node, char text[RLI_MEMORY_TEXT], rli_instant now)

@@ -51,20 +51,25 @@ static const char *read_place(const char *text, const char *end, const char *wor
     return read_number(text + length + 1, end, ret);
 }
 
-/* "<token>", or "<token>\n<microseconds> <canary>". */
+struct rli_proof rli_proof_read(const char *text, size_t length)
+{
+    uint64_t us;
+    const char *end = text + length, *at = read_number(text, end, &us);
+
+    if (!at || us > INT64_MAX / 1000 || at == end || *at != ' ')
+        return (struct rli_proof){0};
+    return (struct rli_proof){.time = (rli_instant)us * 1000, .canary = at + 1, .canary_len = (size_t)(end - at - 1)};
+}
+
+/* "<token>", or "<token>\n<proof>". */
 static void read_gift(const char *text, const char *end, struct rli_message *ret)
 {
-    const char *line = memchr(text, '\n', (size_t)(end - text)), *at;
-    uint64_t us;
+    const char *line = memchr(text, '\n', (size_t)(end - text));
 
     ret->token = text;
     ret->token_len = (size_t)((line ? line : end) - text);
-    at = line ? read_number(line + 1, end, &us) : NULL;
-    if (!at || us > INT64_MAX / 1000 || at == end || *at != ' ')
-        return;
-    ret->time = (rli_instant)us * 1000;
-    ret->canary = at + 1;
-    ret->canary_len = (size_t)(end - at - 1);
+    if (line)
+        ret->proof = rli_proof_read(line + 1, (size_t)(end - line - 1));
 }
 
 bool rli_channel_read(const char *text, size_t length, struct rli_message *ret)

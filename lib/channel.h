@@ -9,14 +9,21 @@
 
 #include "env.h"
 
+struct rli_proof { /* what a server's clock and canary said when a script had just written a lock (trust.h) */
+    rli_instant time;
+    const char *canary; /* borrowed; NULL: there is no proof */
+    size_t canary_len;
+};
+
+/* "<microseconds> <canary>". */
+struct rli_proof rli_proof_read(const char *text, size_t length);
+
 struct rli_message {
     enum rli_word word;
     uint64_t n;        /* of the place */
     const char *token; /* RLI_YOURS: valid during the call that hands it over */
     size_t token_len;
-    const char *canary; /* ... and what the server's canary and clock said then (trust.h), */
-    size_t canary_len;  /* if that was asked for; else 0 */
-    rli_instant time;
+    struct rli_proof proof; /* ... if one was asked for */
 };
 
 enum { RLI_MAX_CHANNEL = 128 + 14 + 16 }; /* RL_MAX_PREFIX and what follows it */

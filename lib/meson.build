@@ -36,6 +36,7 @@ redlatch_sources = files(
   'groups.c',
   'log.c',
   # wire: what is said to a server, and what its answer means
+  'errand.c',
   'command.c',
   'resp3.c',
   'codec.c',

@@ -63,6 +63,7 @@ static enum outcome write_request(struct rli_node *node, struct rli_request *req
         rli_node_log_in(node, now);
     if (request->listens && !rli_node_listen(node, now))
         return NOT_WANTED;
+    request->proves = request->proves && rli_node_lets_prove(node, now);
     if (!bytes && !node->sink->build(request, &command))
         return NOT_WANTED;
     if (request->extends && node->env->trust)
@@ -73,7 +74,7 @@ static enum outcome write_request(struct rli_node *node, struct rli_request *req
     request->sent = now;
     request->end = node->conn.written;
     node->conn.asked = true;
-    node->trust.unproved |= request->creates && request->life;
+    node->trust.unproved |= request->creates && request->life && !request->proves;
     request->state = RLI_REQUEST_OWED;
     rli_queue_push(&node->owed, request);
     node->conn.used = now;

@@ -58,6 +58,8 @@ void rli_node_enrol_bare(struct rli_node *node, rli_instant now); /* it was not 
 void rli_node_compare(struct rli_node *node, rli_instant now);
 /* Was its connection idle for so long that it may have been another server's meanwhile? */
 bool rli_node_has_rested(const struct rli_node *node, rli_instant now);
+/* Is it enough for now that a script reads the canary and the clock when it takes a lock? */
+bool rli_node_lets_prove(const struct rli_node *node, rli_instant now);
 /* In front of what extends locks: where they are found to be gone, it is known whether they were forgotten. */
 void rli_node_ask_first(struct rli_node *node, rli_instant now);
 /* Is it one of the node's own requests for the canary? Then this is told of the answer. */

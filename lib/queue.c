@@ -148,7 +148,8 @@ bool rli_queue_knows(const struct rli_op *op, const struct rli_message *message)
 
 bool rli_queue_is_proved(const struct rli_op *op, const struct rli_message *message, rli_instant now)
 {
-    return rli_node_proves(&op->engine->nodes[op->ticket->node], message, op->machine.acquire.place.asked, op->lock->ttl, now);
+    return rli_node_proves(&op->engine->nodes[op->ticket->node], &message->proof, op->machine.acquire.place.asked, op->lock->ttl,
+                           now);
 }
 
 void rli_queue_was_given(struct rli_op *op, rli_instant now)

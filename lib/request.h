@@ -18,6 +18,7 @@ struct rli_request {
     bool cleans;       /* it takes such a key away: worth delivering late */
     bool extends;      /* it makes leases longer */
     bool reclaims;     /* ... and, since the server forgot the lock, now puts it back */
+    bool proves;       /* it is a script that reads the canary and the clock by itself, behind its write */
     bool resent;       /* sent a second time, after its connection broke */
     bool rejoins;      /* it waited for a connection in place of one that broke: the node may have forgotten its keys */
     bool whole_script; /* sent as EVAL */

@@ -166,6 +166,8 @@ struct rli_request *rli_round_request(struct rli_round *round, uint32_t node, rl
                                     .deadline = deadline,
                                     .life = life_of(round),
                                     .whole_script = round->whole_script};
+    if (has_place(round, node) && request->life && !round->slots->lock->several)
+        request->proves = round->kind == RLI_WAIT || round->kind == RLI_SET;
     round->open |= rli_bit(node);
     return request;
 }
@@ -253,6 +255,7 @@ static void name_place(const struct rli_round *round, uint32_t node, struct rli_
     subject->waited = rli_max(rli_until(rli_now(), round->since), 0);
     subject->queue_life = 2 * terms->reserve + 4 * terms->check + terms->node_timeout; /* longer than until anyone's next look */
     subject->due = round->due;
+    subject->canary = round->requests[node].proves ? round->rounds->env->canary : NULL;
 }
 
 bool rli_round_build(const struct rli_round *round, uint32_t node, bool whole_script, struct rli_command *ret)

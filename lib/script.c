@@ -130,6 +130,14 @@ static const char store_text[] =
 
 /* ---- The queue -------------------------------------------------------------------------------------------------------------------- */
 
+/* prove(key): what the clock and the canary under that key say (trust.h), as "<microseconds> <canary>"; nothing if they cannot be read. */
+#define PROVE                                                                                                                      \
+    "local function prove(key)\n"                                                                                                  \
+    "  local canary, time = redis.pcall('GET', key) or '', redis.pcall('TIME')\n"                                                  \
+    "  if type(canary) ~= 'string' or not time[1] then return end\n"                                                               \
+    "  return time[1] .. string.sub('00000' .. time[2], -6) .. ' ' .. string.sub(canary, 1, 160)\n"                                \
+    "end\n"
+
 /* A queue is a sorted set of places by their times of arrival. A place is "<n> <channel>", and a second line with the ms for which the lock is
  * reserved when its turn comes; or with "<ms> <token>", if the lock itself may be given to it. With "<ms>+ <token>" it is told what the canary
  * and the clock say behind that (trust.h). Whatever goes wrong with the queue, the lock must get free (S4.9).
@@ -142,25 +150,20 @@ static const char store_text[] =
     "local function tell(place, word, more)\n"                                                                                     \
     "  local n, channel = string.match(place, '^(%d+) ([^\\n]+)')\n"                                                               \
     "  return n and redis.pcall('PUBLISH', channel, word .. ' ' .. n .. more) or 0\n"                                              \
-    "end\n"                                                                                                                        \
-    "local function pass()\n"                                                                                                      \
+    "end\n" PROVE "local function pass()\n"                                                                                        \
     "  for _ = 1, 64 do\n"                                                                                                         \
     "    local first = redis.pcall('ZRANGE', queue, 0, 1)\n"                                                                       \
     "    local place = first[1]\n"                                                                                                 \
     "    if not place or type(redis.pcall('ZREM', queue, place)) == 'table' then break end\n"                                      \
-    "    local name, ms, proof, token = string.match(place, '^(%d+ [^\\n]+)\\n(%d+)(%+?) ?(.*)$')\n"                               \
+    "    local name, ms, wanted, token = string.match(place, '^(%d+ [^\\n]+)\\n(%d+)(%+?) ?(.*)$')\n"                              \
     "    if name then\n"                                                                                                           \
     "      local given = token ~= ''\n"                                                                                            \
     "      local failed = redis.pcall('SET', KEYS[1], given and token or '~' .. name, 'PX', ms).err\n"                             \
     "      given = given and not failed\n"                                                                                         \
     "      local more = given and ' ' .. token or ''\n"                                                                            \
-    "      if given and proof ~= '' then\n"                                                                                        \
-    "        local canary = redis.pcall('GET', (string.match(name, ' (.*)redlatch%-wake:') or '') .. 'redlatch-trust')\n"          \
-    "        local time = redis.pcall('TIME')\n"                                                                                   \
-    "        if type(canary) == 'string' and time[1] then\n"                                                                       \
-    "          more = more .. string.format('\\n%.0f ', time[1] * 1000000 + time[2]) .. string.sub(canary, 1, 160)\n"              \
-    "        end\n"                                                                                                                \
-    "      end\n"                                                                                                                  \
+    "      local proof = given and wanted ~= '' and prove((string.match(name, ' (.*)redlatch%-wake:') or '') .. "                  \
+    "'redlatch-trust')\n"                                                                                                          \
+    "      if proof then more = more .. '\\n' .. proof end\n"                                                                      \
     "      local heard = tell(place, given and 'yours' or 'go', more)\n"                                                           \
     "      if failed or type(heard) == 'table' then break end\n"                                                                   \
     "      if heard > 0 then\n"                                                                                                    \
@@ -193,7 +196,8 @@ static const char fenced_pass_text[] = RELEASE_COUNTER "local queue = KEYS[3]\n"
 /* Takes the lock for ARGV[3] ms if it is the turn of the place ARGV[1], else keeps the place: 1 = taken by the token ARGV[2]; 2 = there was
  * none, and it is reserved; {0, PTTL, how many stand before it, holder}. ARGV[4]: how long it has waited, in microseconds; [5]: ms of the
  * queue; [6]: 1 = its time to look has come, when those before it should have taken a free lock: they are struck off and told so, and who
- * lives is back before the next look. It is also the claim of a reservation, and may be repeated. */
+ * lives is back before the next look. It is also the claim of a reservation, and may be repeated. With the canary's key as ARGV[7], the
+ * proof stands in place of 1 (D3). */
 static const char wait_text[] =
     "local queue = KEYS[2]\n" PASS "local name, reserve = string.match(ARGV[1], '^([^\\n]+)\\n(%d+)')\n"
     "local value, rank = redis.call('GET', KEYS[1]), redis.call('ZRANK', queue, ARGV[1])\n"
@@ -216,7 +220,7 @@ static const char wait_text[] =
     "    return 2\n"
     "  end\n"
     "  redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])\n"
-    "  return 1\n"
+    "  return ARGV[7] and prove(ARGV[7]) or 1\n"
     "end\n"
     "if ARGV[6] == '1' then\n"
     "  for _, other in ipairs(redis.call('ZRANGE', queue, 0, math.min(rank, 64) - 1)) do tell(other, 'look', '') end\n"
@@ -231,11 +235,13 @@ static const char leave_text[] = "local queue = KEYS[2]\n" PASS "redis.pcall('ZR
                                  "if redis.call('GET', KEYS[1]) == '~' .. string.match(ARGV[1], '^[^\\n]+') then pass() end\n"
                                  "return 1\n";
 
-/* SET NX PX, also over a reservation: that of the place ARGV[3]; without one, anybody's. */
-static const char take_text[] = "local value = redis.call('GET', KEYS[1])\n"
-                                "local place = value and string.match(value, " RESERVED ")\n"
-                                "if value and (not place or place ~= (ARGV[3] or place)) then return false end\n"
-                                "return redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])\n";
+/* SET NX PX, also over a reservation: that of the place ARGV[3]; without one, anybody's. With the canary's key as ARGV[4], the proof
+ * stands in place of OK. */
+static const char take_text[] = PROVE "local value = redis.call('GET', KEYS[1])\n"
+                                      "local place = value and string.match(value, " RESERVED ")\n"
+                                      "if value and (not place or place ~= (ARGV[3] or place)) then return false end\n"
+                                      "local done = redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])\n"
+                                      "return ARGV[4] and prove(ARGV[4]) or done\n";
 
 /* What a failed attempt left is not released, but reserved for the place ARGV[2] again: 1; {2, PTTL} = another's. */
 static const char keep_text[] =
@@ -422,17 +428,17 @@ const struct rli_script rli_scripts[RLI_SCRIPTS] = {
     [RLI_SCRIPT_FENCED_TOP_UP] = {fenced_top_up_text, sizeof fenced_top_up_text - 1, "a948e6de172964e39cfa25104b9c2a57fd5420f3"},
     [RLI_SCRIPT_FENCED_RELEASE] = {fenced_release_text, sizeof fenced_release_text - 1, "f6476ebb176403121020d72fd1fdbbdb8790c355"},
     [RLI_SCRIPT_STORE] = {store_text, sizeof store_text - 1, "30819c8d1e7e93de55b79732319a53337c664dc7"},
-    [RLI_SCRIPT_PASS] = {pass_text, sizeof pass_text - 1, "5fee10e21955462a70642d387584517648f4c704"},
-    [RLI_SCRIPT_FENCED_PASS] = {fenced_pass_text, sizeof fenced_pass_text - 1, "4d6eb18127d923a4b6d7327ad795d9f296186ac2"},
-    [RLI_SCRIPT_WAIT] = {wait_text, sizeof wait_text - 1, "b1c55e403e5aef270ec3bcd09b91c1cc2b5789aa"},
-    [RLI_SCRIPT_LEAVE] = {leave_text, sizeof leave_text - 1, "65a243c90efbbed4fb0f1414cd471b9c3c4a3c8f"},
-    [RLI_SCRIPT_TAKE] = {take_text, sizeof take_text - 1, "c2fc21a6ea70af1df7a34181b506a7367e710871"},
+    [RLI_SCRIPT_PASS] = {pass_text, sizeof pass_text - 1, "197ce2153833b7734ed60145d83655ffc384eb73"},
+    [RLI_SCRIPT_FENCED_PASS] = {fenced_pass_text, sizeof fenced_pass_text - 1, "2d39f8e174da15078a3eb87acb864e84017699a2"},
+    [RLI_SCRIPT_WAIT] = {wait_text, sizeof wait_text - 1, "0d54a374dae5aefa1f804aa6877ad0495a5dc390"},
+    [RLI_SCRIPT_LEAVE] = {leave_text, sizeof leave_text - 1, "fd4ddb2caba475a5eefb09132dbcd21726d6a608"},
+    [RLI_SCRIPT_TAKE] = {take_text, sizeof take_text - 1, "416e2840149cadfa896510af4bfe358fe2f76a70"},
     [RLI_SCRIPT_KEEP] = {keep_text, sizeof keep_text - 1, "ed004884fc45953f5c376d38540e0ecf4a9543b6"},
     [RLI_SCRIPT_INSPECT] = {inspect_text, sizeof inspect_text - 1, "b72e5890712ae1ccae3ba25bd233fb689ca0f93a"},
     [RLI_SCRIPT_TRY_QUEUE] = {try_queue_text, sizeof try_queue_text - 1, "cae861e989c595e2daeca32bea30e5eeaa8aacbb"},
     [RLI_SCRIPT_ENROL] = {enrol_text, sizeof enrol_text - 1, "71842d901e8c462cfaa19464600c6a5087eb47e5"},
     [RLI_SCRIPT_TAKE_ALL] = {take_all_text, sizeof take_all_text - 1, "48d01a73a7c722ab43ed2fcdeebd1c7836d95827"},
-    [RLI_SCRIPT_RELEASE_ALL] = {release_all_text, sizeof release_all_text - 1, "17a148d34b26ac29a53641b039c057247cae0eb7"},
+    [RLI_SCRIPT_RELEASE_ALL] = {release_all_text, sizeof release_all_text - 1, "90cfa72d021327b3cca16ec7d981b364558f2273"},
     [RLI_SCRIPT_CONFIRM_ALL] = {confirm_all_text, sizeof confirm_all_text - 1, "2fcd3c40c3f1a5111324beffbf5573c7798198ad"},
     [RLI_SCRIPT_MINT_ALL] = {mint_all_text, sizeof mint_all_text - 1, "811da2cad6b265d33673b67293ffdffddb6350b8"},
     [RLI_SCRIPT_PROCLAIM] = {proclaim_text, sizeof proclaim_text - 1, "3538697013a29f491f98f4d712ca8da5ab387d87"},

@@ -177,6 +177,18 @@ static void learn(struct rli_node *node, const struct rli_round *round, const st
     node->replica = length && role[0] == 's'; /* slave */
 }
 
+/* What the answer to a request for a place says of whether the node keeps a queue for us. */
+static void learn_of_queue(const struct rli_node *node, const struct rli_round *round, const struct rli_reply *reply,
+                           struct rli_answer *answer)
+{
+    if (answer->outcome == RL_NODE_HELD_BY_OTHER && !rli_ticket_is_on(round->ticket, rli_node_channel(node)))
+        answer->outcome = RL_NODE_ERROR; /* SUBSCRIBE was refused: nobody could call us to this place */
+    if (answer->denied && (round->kind == RLI_WAIT || round->kind == RLI_PLACE))
+        engine_of(round)->queueless |= rli_bit(node->index);
+    if (reply->type != RLI_ERROR)
+        round->rounds->plain &= ~rli_bit(node->index);
+}
+
 /* A release came to nothing for now, or the connection it is to outrun could not be ended: it is owed again (S3.4). */
 static void owe_again(const struct rli_round *round, uint32_t node, const struct rli_answer *answer, rli_instant now)
 {
@@ -248,6 +260,7 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
     const rl_lock *lock = round->slots->lock;
     enum rli_kind kind = request->reclaims ? RLI_TOP_UP : round->kind;
     uint32_t names = lock->several ? rli_keys_count(rli_lock_key(lock)) : 1;
+    struct rli_proof proof = {0};
     struct rli_reply for_all;
     const int64_t *values;
     struct rli_answer answer;
@@ -261,7 +274,9 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
         if (rli_node_send(node, request, NULL, 0, now))
             return;
     }
-    answer = rli_answer_from_reply(rli_round_kind(round, request->node), reply);
+    if (request->proves && reply->type == RLI_BULK)
+        proof = rli_proof_read(reply->text, reply->text_len);
+    answer = proof.canary ? rli_answer_lost(RL_NODE_YES, 0) : rli_answer_from_reply(rli_round_kind(round, request->node), reply);
     if (names > 1)
         rli_answer_for_all(kind, reply, names, &answer);
     if (send_plainly(request, &answer, now))
@@ -271,12 +286,8 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
     rli_count_time(&node->counts.round_trip, rli_until(now, request->sent));
     RLI_PROBE(node_answer, node->url->shown, rli_until(now, request->sent), (int)round->kind, 0);
     answer.resent = request->resent;
-    if (request->listens && answer.outcome == RL_NODE_HELD_BY_OTHER && !rli_ticket_is_on(round->ticket, rli_node_channel(node)))
-        answer.outcome = RL_NODE_ERROR; /* SUBSCRIBE was refused: nobody could call us to this place */
-    if (answer.denied && (round->kind == RLI_WAIT || round->kind == RLI_PLACE))
-        engine_of(round)->queueless |= rli_bit(request->node);
-    if (request->listens && reply->type != RLI_ERROR)
-        round->rounds->plain &= ~rli_bit(request->node);
+    if (request->listens)
+        learn_of_queue(node, round, reply, &answer);
     if (round->kind != RLI_RENEW && round->slots->lock->probe)
         learn(node, round, reply, now);
     if (round->kind == RLI_VOUCH)
@@ -288,7 +299,7 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
         answer.outcome = RL_NODE_ERROR;
     if (round->kind == RLI_EXTEND && doubt(request, &answer, now))
         return;
-    if (answer.outcome == RL_NODE_YES && rli_node_awaits_proof(node, request))
+    if (answer.outcome == RL_NODE_YES && rli_node_awaits_proof(node, request, &proof, now))
         request->fence = answer.fence;
     else
         vote(request, &answer, values, now);

@@ -89,7 +89,7 @@ test(
 # Each name is SUITE/test_NAME.c. The unit tests see the inside of the library; the others are programs like any.
 cmocka_tests = {
   'hostile': ['hostile', 'silent'],
-  'real': ['acquire', 'client', 'election', 'events', 'extend', 'fence', 'findings', 'fork', 'inspect', 'keep', 'log', 'login', 'moved', 'path', 'processes', 'random', 'refused', 'release', 'rights', 'scripts', 'several', 'trust', 'wait'],
+  'real': ['acquire', 'canary', 'client', 'election', 'events', 'extend', 'fence', 'findings', 'fork', 'inspect', 'keep', 'log', 'login', 'moved', 'path', 'processes', 'random', 'refused', 'release', 'rights', 'scripts', 'several', 'trust', 'wait'],
   'threads': ['election', 'keep', 'threads'],
   'unit': [
     'acquire',
@@ -155,7 +155,7 @@ foreach suite, names : cmocka_tests
         suite / 'test_' + name + '.c',
         dependencies: [suite == 'unit' or name == 'scripts' ? redlatch_internal_dep : redlatch_dep, test_support_dep],
       ),
-      depends: name == 'trust' ? [test_clock] : [],
+      depends: name in ['canary', 'trust'] ? [test_clock] : [],
       # no_valgrind: fork, since a child has of other threads what nobody can reach; the others live with real time, and valgrind is slow
       suite: [suite] + (name.startswith('orders_') or name == 'url' ? ['exhaustive'] : []) + (['extend', 'fork', 'keep', 'login', 'moved', 'path'].contains(name) and suite == 'real' ? ['no_valgrind'] : []),
       timeout: 600,

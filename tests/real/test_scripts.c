@@ -445,11 +445,11 @@ static void a_lock_is_given_with_a_proof(void **state)
             become_one_without("time");
         ts_equal(ask(RLI_RELEASE, &subject).outcome, RL_NODE_YES);
         hear(heard, sizeof heard);
-        if (i) {
+        if (i > 1) {
             assert_string_equal(heard, "yours 7 " THEIRS);
         } else {
-            ts_equal(sscanf(heard, "yours 7 " THEIRS "\n%10lld%*6[0-9] %15s", &seconds, canary), 2);
-            assert_string_equal(canary, "x:y:1");
+            ts_equal(sscanf(heard, "yours 7 " THEIRS "\n%10lld%*6[0-9] %15s", &seconds, canary), i ? 1 : 2);
+            assert_string_equal(strrchr(heard, ' '), i ? " " : " x:y:1");
             ts_between(seconds, time(NULL) - 20, time(NULL));
         }
         assert_true(ts_holds(P1, KEY, THEIRS));

@@ -200,8 +200,8 @@ static void node_told(void *owner, uint32_t node, const struct rli_message *mess
     tell("%s%s-%" PRIu64, alone.logged ? " " : "", words[message->word], message->n);
     if (message->token_len)
         tell("-%.*s", (int)message->token_len, message->token);
-    if (message->canary_len)
-        tell("-%" PRId64 "-%.*s", message->time, (int)message->canary_len, message->canary);
+    if (message->proof.canary_len)
+        tell("-%" PRId64 "-%.*s", message->proof.time, (int)message->proof.canary_len, message->proof.canary);
 }
 
 static void node_deaf(void *owner, uint32_t node, rli_instant now)

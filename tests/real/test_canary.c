@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: MIT */
+/* test_canary.c - how clients read and write a server's canary: by scripts, where they may not, and where they disagree about the server. */
+#include "real.h"
+
+enum { TTL = 500 }; /* ms: a grace period that a test waits for */
+
+static rl_client *trusting(const char *urls, uint32_t trust)
+{
+    rl_options options = options_with(SOON, 300);
+    options.trust = trust;
+    return client_with(urls, &options);
+}
+
+static void cycle(rl_client *client, int64_t ttl_ms)
+{
+    rl_lock *lock;
+
+    ts_equal(rl_acquire(client, "job", ttl_ms, LONG / 2, &lock), RL_OK);
+    (void)!rl_release(lock); /* a short one may be over on a busy machine */
+}
+
+/* The client has just met a holder: its next call that may wait begins at the queue. */
+static void meet_a_holder(rl_client *client, ts_server **servers, int count)
+{
+    for (int i = 0; i < count; i++)
+        hold(servers[i], "rl:job", 0);
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
+    warm_up(client); /* all have answered */
+    for (int i = 0; i < count; i++)
+        ts_del(servers[i], "rl:job");
+}
+
+static int64_t requests(struct net *net, const char *command)
+{
+    return ts_proxy_requests(net->at[0], command) + ts_proxy_requests(net->at[1], command) + ts_proxy_requests(net->at[2], command);
+}
+
+/* D3: the server with the queue is not asked for its canary by a command. After a pause it is: a busy machine may need several tries. */
+static void scripts_of_the_queue_read_it(void **state)
+{
+    (void)state;
+    for (int count = 3; count >= 1; count -= 2) {
+        struct net net;
+        int64_t asked = count;
+        net_start(&net);
+        rl_client *client = trusting(count == 1 ? ts_proxy_url(net.at[0]) : net.urls, RL_TRUST_AUTO);
+        warm_up(client);
+        for (int64_t end = ts_mono_ms() + SOON; asked == count && !ts_is_past(end);) {
+            meet_a_holder(client, p.at, count);
+            int64_t before = requests(&net, "GET");
+            cycle(client, LONG);
+            warm_up(client);
+            asked = requests(&net, "GET") - before;
+        }
+        ts_equal(asked, count - 1);
+        rl_client_free(client);
+        net_stop(&net);
+    }
+}
+
+/* D3: what they tell counts like the answers to GET and TIME. */
+static void scripts_tell_of_a_loss(void **state)
+{
+    (void)state;
+    for (int stepped = 0; stepped < 2; stepped++) {
+        ts_server *server = ts_server_start_with(&(ts_server_options){.own_clock = stepped});
+        rl_client *client = trusting(ts_server_url(server), RL_TRUST_AUTO);
+        meet_a_holder(client, &server, 1);
+        if (stepped)
+            ts_server_step(server, 2 * LONG);
+        else
+            ts_command(server, "FLUSHALL");
+        ts_equal(refused(client, "job", LONG, 50, NULL), RL_BUSY);
+        rl_client_free(client);
+        ts_check(ts_wait_absent(server, "rl:job", SOON), "what did not count was not released");
+        ts_server_stop(server);
+    }
+}
+
+/* D3: as where it lies in another hash slot. The proxy answers in place of the script. */
+static void where_scripts_cannot_read_it(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(P1);
+    (void)state;
+    for (int lost = 0; lost < 2; lost++) {
+        rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
+        meet_a_holder(client, p.at, 1);
+        if (lost)
+            ts_command(P1, "FLUSHALL");
+        ts_proxy_answer(proxy, "EVALSHA", 1, ":1\r\n");
+        ts_equal(refused(client, "job", LONG, 50, NULL), lost ? RL_BUSY : RL_OK);
+        ts_proxy_clear(proxy);
+        rl_client_free(client);
+    }
+    ts_proxy_stop(proxy);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        REAL_TEST(scripts_of_the_queue_read_it),
+        REAL_TEST(scripts_tell_of_a_loss),
+        REAL_TEST(where_scripts_cannot_read_it),
+    };
+    return REAL_RUN("canary", tests);
+}
