@@ -59,6 +59,19 @@ static void enrol(struct rli_node *node, const struct rli_canary *old, bool fres
     }
 }
 
+/* Asks for the one that is there, and how old it is. */
+static void learn(struct rli_node *node, rli_instant now)
+{
+    enrol(node, &(struct rli_canary){0}, false, now);
+}
+
+/* run: "" = any. */
+static bool is_of(const struct rli_canary *canary, const char *run)
+{
+    rli_span ignored;
+    return rli_canary_fits(canary, run, INT64_MAX, &ignored);
+}
+
 /* It has forgotten locks, or may have. */
 static void has_lost(struct rli_node *node, const struct rli_canary *old, rli_instant now)
 {
@@ -244,7 +257,6 @@ bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, c
 static void has_forgotten(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_canary found = {0};
-    rli_span ignored;
 
     if (reply->type == RLI_BULK)
         found = rli_canary_read(reply->text, reply->text_len);
@@ -253,8 +265,11 @@ static void has_forgotten(struct rli_node *node, const struct rli_reply *reply, 
     if (node->state != RLI_NODE_READY || node->trust.enrolment.state != RLI_REQUEST_IDLE || node->conn.misplaced)
         return;
     /* Another client has written it: to be learnt, not replaced; unless a step of the clock may have come after it. */
-    if (!node->trust.stepped && rli_canary_fits(&found, node->conn.greeting.sight.run, INT64_MAX, &ignored))
-        enrol(node, &(struct rli_canary){0}, false, now);
+    if (!node->trust.stepped && is_of(&found, node->conn.greeting.sight.run))
+        learn(node, now);
+    else if (!node->trust.stepped && is_of(&found, ""))
+        node->conn.misplaced =
+            true; /* it may know the server better: a new connection tells. Else each would replace the other's */
     else
         has_lost(node, &found, now);
 }

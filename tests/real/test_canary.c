@@ -49,7 +49,7 @@ static void scripts_of_the_queue_read_it(void **state)
             meet_a_holder(client, p.at, count);
             int64_t before = requests(&net, "GET");
             cycle(client, LONG);
-            warm_up(client);
+            ts_equal(rl_inspect(client, "job", 3, NULL), RL_OK); /* all have answered */
             asked = requests(&net, "GET") - before;
         }
         ts_equal(asked, count - 1);
@@ -95,12 +95,34 @@ static void where_scripts_cannot_read_it(void **state)
     ts_proxy_stop(proxy);
 }
 
+/* The server's data gets another id, as with its first replica. A client that is never idle knows the old one, and a new client the new one. */
+static void clients_come_to_agree(void **state)
+{
+    static const char *const args[] = {"--repl-diskless-sync-delay", "0", NULL};
+    ts_server *server = ts_server_start(args), *replica = ts_server_start(NULL);
+    rl_client *clients[] = {trusting(ts_server_url(server), RL_TRUST_AUTO), trusting(ts_server_url(server), RL_TRUST_AUTO)};
+    bool won[2] = {false};
+    (void)state;
+    cycle(clients[0], TTL);
+    ts_command(replica, "REPLICAOF 127.0.0.1 %d", ts_server_port(server));
+    while (!ts_info_int(server, "connected_slaves"))
+        cycle(clients[0], TTL);
+    (void)refused(clients[1], "hello", TTL, 0, NULL);
+    for (int64_t end = ts_mono_ms() + SOON; !(won[0] && won[1]) && !ts_is_past(end); ts_sleep_ms(5))
+        for (int i = 0; i < 2; i++)
+            won[i] |= refused(clients[i], i ? "one" : "another", TTL, 0, NULL) == RL_OK;
+    ts_check(won[0] && won[1], "the grace period does not end");
+    rl_client_free(clients[0]);
+    rl_client_free(clients[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(scripts_of_the_queue_read_it),
         REAL_TEST(scripts_tell_of_a_loss),
         REAL_TEST(where_scripts_cannot_read_it),
+        REAL_TEST(clients_come_to_agree),
     };
     return REAL_RUN("canary", tests);
 }
