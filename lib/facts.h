@@ -40,6 +40,7 @@ enum rli_fact {
     /* of the client: what the others are measured by */
     RLI_FACT_NODE_TIMEOUT, /* ms */
     RLI_FACT_DRIFT,        /* ppm */
+    RLI_FACT_STRICT,       /* 1 = a server may forget: trust is STRICT */
     RLI_FACTS
 };
 

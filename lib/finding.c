@@ -214,9 +214,9 @@ static const struct {
     {RL_FINDING_MEMORY_FULL, memory_is_full, "# % of maxmemory is in use: if it is full, nobody can take a lock",
      "raise maxmemory, or keep locks on a server of their own"},
     {RL_FINDING_NOT_DURABLE, has_no_aof, "it does not save its data: a restart forgets locks that are held",
-     "appendonly yes and appendfsync always; or keep a crashed server down for longer than the longest ttl"},
+     "give all clients trust strict; or set appendonly yes and appendfsync always"},
     {RL_FINDING_NOT_DURABLE, syncs_too_late, "appendfsync is not always: a crash may forget the last locks",
-     "set appendfsync to always"},
+     "give all clients trust strict; or set appendfsync to always"},
     {RL_FINDING_NOT_DURABLE, may_sync_too_late,
      "whether appendfsync is always is not known: else a crash may forget the last locks", "allow CONFIG GET, or look yourself"},
     {RL_FINDING_DISK, disk_fails, "it could not write its data to disk: it may soon refuse all writes",
@@ -248,7 +248,7 @@ static const struct {
     {RL_FINDING_LOADING, is_loading, "it is loading its data, and takes no locks yet", "wait until it is done"},
     {RL_FINDING_OLD, is_old, "version # is older than what redlatch is tested with", "use Redis 6 or later, or Valkey"},
     {RL_FINDING_YOUNG, is_young, "it started # s ago, and may have forgotten locks that are held",
-     "after a crash, start it later than the longest ttl; or set appendfsync to always"},
+     "give all clients trust strict; or set appendfsync to always"},
     {RL_FINDING_INFO_DENIED, denies_info, "there is no INFO: eviction, persistence and replicas were not looked at",
      "allow INFO, or look at them yourself"},
     {RL_FINDING_CONFIG_DENIED, denies_config, "there is no CONFIG GET: appendfsync, timeout and the like were not looked at",
@@ -281,8 +281,9 @@ int rli_finding(uint32_t which, const struct rli_facts *facts, rl_finding *ret)
 {
     int64_t numbers[4] = {0};
     int severity = findings[which].judge(facts->of, numbers), used;
+    bool of_memory = findings[which].code == RL_FINDING_NOT_DURABLE || findings[which].code == RL_FINDING_YOUNG;
 
-    if (!severity)
+    if (!severity || (of_memory && facts->of[RLI_FACT_STRICT] == 1))
         return 0;
     ret->code = findings[which].code;
     ret->severity = severity;

@@ -42,6 +42,21 @@ static void a_server_as_it_comes(void **state)
     expect(ts_server_url(P1), RL_OK, "4/2"); /* its data is not saved */
 }
 
+static void strict_needs_no_persistence(void **state)
+{
+    rl_options options = options_with(SOON, 300);
+    rl_report *report = new_report();
+    char text[128];
+    (void)state;
+    options.trust = RL_TRUST_STRICT;
+    rl_client *client = client_with(ts_server_url(P1), &options);
+    ts_equal(rl_client_check(client, report), RL_OK);
+    found(report, text, sizeof text);
+    assert_string_equal(text, "");
+    rl_report_free(report);
+    rl_client_free(client);
+}
+
 static void a_server_as_the_documents_say(void **state)
 {
     static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "always", NULL};
@@ -161,9 +176,11 @@ static void findings_of_three(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(a_server_as_it_comes),         REAL_TEST(a_server_as_the_documents_say), REAL_TEST(a_cache),
-        REAL_TEST(a_user_with_the_least_rights), REAL_TEST(a_user_who_may_look),           REAL_TEST(commands_renamed_away),
-        REAL_TEST(a_master_and_its_replica),     REAL_TEST(a_node_of_a_cluster),           REAL_TEST(findings_of_three),
+        REAL_TEST(a_server_as_it_comes),          REAL_TEST(strict_needs_no_persistence),
+        REAL_TEST(a_server_as_the_documents_say), REAL_TEST(a_cache),
+        REAL_TEST(a_user_with_the_least_rights),  REAL_TEST(a_user_who_may_look),
+        REAL_TEST(commands_renamed_away),         REAL_TEST(a_master_and_its_replica),
+        REAL_TEST(a_node_of_a_cluster),           REAL_TEST(findings_of_three),
     };
     return REAL_RUN("findings", tests);
 }
