@@ -109,7 +109,10 @@ static void vouches(void **state)
     FILE *out = fopen(file, "w");
     fprintf(out, "urls = %s\ntrust = strict\nmax_ttl_ms = 600000\n", ts_server_url(one));
     fclose(out);
-    ts_check(run_tool("run", "-n", "--set", file, "vouched", "true") != 0, "granted by a server that nobody knows");
+    (void)run_tool("status", "--urls", ts_server_url(one), "vouched"); /* to look is not to vouch */
+    struct tool refused = start("run", "-n", "--set", file, "vouched", "true");
+    await_text(&refused, "may have forgotten its holder");
+    ts_equal(end_of(&refused), 75);
     ts_equal(run_tool("trust", "--set", file), 64);
     ts_equal(run_tool("trust", "--vouch", "--yes", "--set", file), 0);
     ts_equal(run_tool("run", "-n", "--set", file, "vouched", "true"), 0);

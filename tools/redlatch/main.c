@@ -84,6 +84,7 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     if (options.help)
         return help(row->name);
+    options.command = row->command;
     say_more = options.verbose;
     say_nothing = options.quiet;
     return row->run(&options);

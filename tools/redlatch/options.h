@@ -22,6 +22,7 @@ enum command {
 };
 
 struct options {
+    enum command command;
     /* the servers */
     const char *urls, *urls_file, *set, *prefix, *value;
     int64_t node_timeout_ms;

@@ -53,7 +53,8 @@ void holder_read(const rl_report *report, struct holder *ret)
 
 const char *holder_words(const struct holder *holder, char *text, size_t size)
 {
-    int length = snprintf(text, size, "held by %s", *holder->label ? holder->label : "another");
+    const char *unnamed = holder->forgotten ? "nobody known, but a server may have forgotten its holder" : "another";
+    int length = snprintf(text, size, "held by %s", *holder->label ? holder->label : unnamed);
     if (holder->left_ms >= 0 && length > 0 && (size_t)length < size)
         snprintf(text + length, size - (size_t)length, " (%.1f s left)", (double)holder->left_ms / 1000);
     return text;
@@ -105,15 +106,31 @@ static bool are_slow(const rl_report *report)
     return false;
 }
 
+/* The longest grace period of a server; -1 = there is none. */
+static int64_t grace_left_ms(const rl_report *report)
+{
+    int64_t left_ms = -1;
+
+    for (size_t i = 0; i < rl_report_count(report); i++) {
+        rl_node_result node = node_of(report, i);
+        if (node.outcome == RL_NODE_GRACE && node.holder_left_ms > left_ms)
+            left_ms = node.holder_left_ms;
+    }
+    return left_ms;
+}
+
 static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_report *report, rl_lock **ret_lock,
                    struct holder *ret_holder)
 {
     request->wait_ms = wait_ms;
     int rc = rl_acquire_with(client, request, report, ret_lock);
     if (rc == RL_BUSY) {
+        int64_t grace_ms = grace_left_ms(report);
         int ignored = rl_inspect(client, request->name, request->name_len, report);
         (void)ignored;
         holder_read(report, ret_holder);
+        if (!ret_holder->servers && grace_ms >= 0)
+            *ret_holder = (struct holder){.forgotten = true, .left_ms = grace_ms};
     }
     return rc;
 }
