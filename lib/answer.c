@@ -31,6 +31,13 @@ bool rli_is_denial(const struct rli_reply *reply)
            is_script_denial(reply);
 }
 
+bool rli_is_withheld(const struct rli_reply *reply)
+{
+    return rli_is_denial(reply) || is_error(reply, "MOVED") ||
+           (reply->type == RLI_ERROR &&
+            (strcasestr(reply->text, "unknown command") || strcasestr(reply->text, "unsupported command")));
+}
+
 bool rli_is_fatal(const struct rli_reply *reply)
 {
     return is_error(reply, "ERR max number of clients") || is_error(reply, "DENIED");

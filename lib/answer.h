@@ -22,6 +22,8 @@ bool rli_is_noscript(const struct rli_reply *reply);
 
 /* Does this error say that our credentials, or a command of ours, are refused? */
 bool rli_is_denial(const struct rli_reply *reply);
+/* ... or it will not do it for another lasting reason: it has no such command, or the key belongs to another server of a cluster. */
+bool rli_is_withheld(const struct rli_reply *reply);
 
 /* Does this error mean that the connection is of no use (too many clients, protected mode)? */
 bool rli_is_fatal(const struct rli_reply *reply);

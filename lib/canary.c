@@ -85,7 +85,7 @@ void rli_node_enrolled(struct rli_node *node, const struct rli_reply *reply)
     struct rli_canary canary = rli_canary_read(reply->text, space ? (size_t)(space - reply->text) : 0);
 
     node->conn.greeting.enrols = false;
-    node->trust.blind = reply->type == RLI_ERROR && rli_is_denial(reply);
+    node->trust.blind = rli_is_withheld(reply);
     if (space && adopt(node, &canary, strtoll(space, NULL, 10)))
         return;
     node->trust.canary.length = 0; /* nothing that it grants counts; what it says to being asked tells why */
@@ -158,6 +158,8 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
     trust->bare = !known && !sight->canary.length && !trust->met && node->env->trust == RLI_TRUST_AUTO;
     if (trust->bare)
         node->address_expires = rli_add(now, node->env->terms.node_timeout / 2);
+    else if (!known && node->env->proxy && is_of(&sight->canary, "")) /* only a script can tell the time there */
+        learn(node, now);
     else if (!known)
         has_lost(node, &sight->canary, now);
     if (node->env->trust == RLI_TRUST_AUTO)
@@ -167,17 +169,24 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
 
 /* ---- Behind what takes a lock --------------------------------------------------------------------------------------------------------- */
 
-/* It is asked whose data it has, if that may have changed without an end to the connection. False: it cannot be now. */
-static bool ask_lineage(struct rli_node *node, rli_instant now)
+static bool ask(struct rli_node *node, enum rli_question question, struct rli_request *request, rli_instant now)
 {
     struct rli_command command;
 
-    if (!node->trust.rested)
-        return true;
-    rli_command_ask(&command, RLI_ASK_REPLICATION);
-    if (node->trust.lineage.state != RLI_REQUEST_IDLE || !rli_node_write(node, &command))
+    rli_command_ask(&command, question);
+    if (!rli_node_write(node, &command))
         return false;
-    rli_node_owed(node, &node->trust.lineage, now);
+    rli_node_owed(node, request, now);
+    return true;
+}
+
+/* It is asked whose data it has, if that may have changed without an end to the connection. False: it cannot be now. */
+static bool ask_lineage(struct rli_node *node, rli_instant now)
+{
+    if (!node->trust.rested || node->env->proxy)
+        return true;
+    if (node->trust.lineage.state != RLI_REQUEST_IDLE || !ask(node, RLI_ASK_REPLICATION, &node->trust.lineage, now))
+        return false;
     node->trust.rested = false;
     return true;
 }
@@ -191,10 +200,8 @@ static bool prove(struct rli_node *node, rli_instant now)
     for (uint32_t i = 0; i < RLI_MOST_PROOFS; i++) {
         if (node->trust.proofs[i].state != RLI_REQUEST_IDLE || node->trust.clocks[i].state != RLI_REQUEST_IDLE)
             continue;
-        rli_command_ask(&command, RLI_ASK_TIME);
-        if (!rli_node_write(node, &command))
+        if (!node->env->proxy && !ask(node, RLI_ASK_TIME, &node->trust.clocks[i], now))
             break;
-        rli_node_owed(node, &node->trust.clocks[i], now);
         rli_command_get(&command, node->env->canary);
         if (!rli_node_write(node, &command))
             break;
@@ -307,7 +314,7 @@ static void read_clock(struct rli_node *node, const struct rli_request *request,
         return;
     }
     node->trust.untimed = true;
-    node->trust.blind |= reply->type == RLI_ERROR && rli_is_denial(reply);
+    node->trust.blind |= rli_is_withheld(reply);
 }
 
 /* Its clock was put forward, or ours stood still, which looks the same: hence only STRICT makes all clients wait for it. */

@@ -119,7 +119,7 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, co
 
 static void learn_memory(struct rli_sight *sight, uint8_t what, const struct rli_reply *reply)
 {
-    sight->denied |= reply->type == RLI_ERROR && (what == GREET_CANARY || what == GREET_TIME) && rli_is_denial(reply);
+    sight->denied |= (what == GREET_CANARY || what == GREET_TIME) && rli_is_withheld(reply);
     if (what == GREET_RUN)
         learn_run(sight, reply, "run_id");
     else if (what == GREET_DATA)

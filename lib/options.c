@@ -149,7 +149,7 @@ int rli_options_fault(const rl_options *o, uint32_t nodes)
         {o->check_ms, o->check_ms ? 20 : 0, MAX_TIMEOUT_MS, RL_FAULT_CHECK},
         {o->lock_delay_ms, 0, RL_MAX_TTL_MS, RL_FAULT_LOCK_DELAY},
         {o->trust, 0, RL_TRUST_STRICT, RL_FAULT_TRUST},
-        {o->proxy, 0, o->trust > RL_TRUST_ALL ? 0 : 1, RL_FAULT_PROXY},
+        {o->proxy, 0, 1, RL_FAULT_PROXY},
         {o->max_ttl_ms, 0, RL_MAX_TTL_MS, RL_FAULT_MAX_TTL},
     };
 
@@ -232,7 +232,7 @@ bool rli_options_queue(const rl_options *options)
 
 enum rli_trust rli_options_trust(const rl_options *options)
 {
-    return options->trust ? (enum rli_trust)(options->trust - RL_TRUST_ALL) : RLI_TRUST_ALL;
+    return options->trust ? (enum rli_trust)(options->trust - RL_TRUST_ALL) : RLI_TRUST_AUTO;
 }
 
 rli_span rli_request_delay(const rl_request *request, const struct rli_terms *terms)

@@ -161,8 +161,8 @@ static const char store_text[] =
     "      local failed = redis.pcall('SET', KEYS[1], given and token or '~' .. name, 'PX', ms).err\n"                             \
     "      given = given and not failed\n"                                                                                         \
     "      local more = given and ' ' .. token or ''\n"                                                                            \
-    "      local proof = given and wanted ~= '' and prove((string.match(name, ' (.*)redlatch%-wake:') or '') .. "                  \
-    "'redlatch-trust')\n"                                                                                                          \
+    "      local prefix = given and wanted ~= '' and (string.match(name, ' (.*)redlatch%-wake:') or '')\n"                         \
+    "      local proof = prefix and prove(prefix .. 'redlatch-trust')\n"                                                           \
     "      if proof then more = more .. '\\n' .. proof end\n"                                                                      \
     "      local heard = tell(place, given and 'yours' or 'go', more)\n"                                                           \
     "      if failed or type(heard) == 'table' then break end\n"                                                                   \
@@ -428,17 +428,17 @@ const struct rli_script rli_scripts[RLI_SCRIPTS] = {
     [RLI_SCRIPT_FENCED_TOP_UP] = {fenced_top_up_text, sizeof fenced_top_up_text - 1, "a948e6de172964e39cfa25104b9c2a57fd5420f3"},
     [RLI_SCRIPT_FENCED_RELEASE] = {fenced_release_text, sizeof fenced_release_text - 1, "f6476ebb176403121020d72fd1fdbbdb8790c355"},
     [RLI_SCRIPT_STORE] = {store_text, sizeof store_text - 1, "30819c8d1e7e93de55b79732319a53337c664dc7"},
-    [RLI_SCRIPT_PASS] = {pass_text, sizeof pass_text - 1, "197ce2153833b7734ed60145d83655ffc384eb73"},
-    [RLI_SCRIPT_FENCED_PASS] = {fenced_pass_text, sizeof fenced_pass_text - 1, "2d39f8e174da15078a3eb87acb864e84017699a2"},
-    [RLI_SCRIPT_WAIT] = {wait_text, sizeof wait_text - 1, "0d54a374dae5aefa1f804aa6877ad0495a5dc390"},
-    [RLI_SCRIPT_LEAVE] = {leave_text, sizeof leave_text - 1, "fd4ddb2caba475a5eefb09132dbcd21726d6a608"},
+    [RLI_SCRIPT_PASS] = {pass_text, sizeof pass_text - 1, "cc23411b1dd93fdf3625a7c1850cd383b7864ed3"},
+    [RLI_SCRIPT_FENCED_PASS] = {fenced_pass_text, sizeof fenced_pass_text - 1, "af795037e25e8daa207e1ad866ccb2d7489522ba"},
+    [RLI_SCRIPT_WAIT] = {wait_text, sizeof wait_text - 1, "12a35e15067bf0151dca38357feba39d0f9cb3b2"},
+    [RLI_SCRIPT_LEAVE] = {leave_text, sizeof leave_text - 1, "e4dd1bbd6f78b0810d23cfaf2c6e020156383a85"},
     [RLI_SCRIPT_TAKE] = {take_text, sizeof take_text - 1, "416e2840149cadfa896510af4bfe358fe2f76a70"},
     [RLI_SCRIPT_KEEP] = {keep_text, sizeof keep_text - 1, "ed004884fc45953f5c376d38540e0ecf4a9543b6"},
     [RLI_SCRIPT_INSPECT] = {inspect_text, sizeof inspect_text - 1, "b72e5890712ae1ccae3ba25bd233fb689ca0f93a"},
     [RLI_SCRIPT_TRY_QUEUE] = {try_queue_text, sizeof try_queue_text - 1, "cae861e989c595e2daeca32bea30e5eeaa8aacbb"},
     [RLI_SCRIPT_ENROL] = {enrol_text, sizeof enrol_text - 1, "71842d901e8c462cfaa19464600c6a5087eb47e5"},
     [RLI_SCRIPT_TAKE_ALL] = {take_all_text, sizeof take_all_text - 1, "48d01a73a7c722ab43ed2fcdeebd1c7836d95827"},
-    [RLI_SCRIPT_RELEASE_ALL] = {release_all_text, sizeof release_all_text - 1, "90cfa72d021327b3cca16ec7d981b364558f2273"},
+    [RLI_SCRIPT_RELEASE_ALL] = {release_all_text, sizeof release_all_text - 1, "ad7703fc4a7decab738dac6e92a3647c0c5d27f3"},
     [RLI_SCRIPT_CONFIRM_ALL] = {confirm_all_text, sizeof confirm_all_text - 1, "2fcd3c40c3f1a5111324beffbf5573c7798198ad"},
     [RLI_SCRIPT_MINT_ALL] = {mint_all_text, sizeof mint_all_text - 1, "811da2cad6b265d33673b67293ffdffddb6350b8"},
     [RLI_SCRIPT_PROCLAIM] = {proclaim_text, sizeof proclaim_text - 1, "3538697013a29f491f98f4d712ca8da5ab387d87"},

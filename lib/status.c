@@ -132,7 +132,7 @@ const char *rl_strfault(int fault)
         [RL_FAULT_CHECK] = "check_ms is neither 0 nor in 20 .. 600000",
         [RL_FAULT_LOCK_DELAY] = "lock_delay_ms is below 0 (in a request below -1), or above 365 days together with ttl_ms",
         [RL_FAULT_TRUST] = "trust is not one of enum rl_trust",
-        [RL_FAULT_PROXY] = "proxy is not 0 or 1, or trust is not RL_TRUST_ALL with it",
+        [RL_FAULT_PROXY] = "proxy is not 0 or 1",
         [RL_FAULT_MAX_TTL] = "max_ttl_ms is not in 0 .. 365 days, or shorter than ttl_ms and lock_delay_ms together",
         [RL_FAULT_GROUPS] =
             "groups: more than 16, or a name is empty, longer than 32, or has other than letters, digits, '-', '_' and '.'",

@@ -132,6 +132,8 @@ judge one-server "$(servers_urls)" ours $older node5 node5 node4 python python
 judge one-server-queue "$(servers_urls)" queue queue ours $older node5 python
 judge queue "$(servers_urls)" queue queue queue queue queue queue "${older:-ours}"
 [ $((last * 14)) -lt "$sum" ] || { echo "FAIL queue: who does not stand in it had $last of $sum turns"; failed=1; }
+# shellcheck disable=SC2086
+redis-cli ${SERVER_CLI[0]} flushall >/dev/null # three new servers: beside an old one, two new ones would have a grace period
 servers_start 2 unix
 # shellcheck disable=SC2086
 judge three-servers "$(servers_urls)" ours queue queue $older node5 node5 node4

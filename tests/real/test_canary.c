@@ -95,6 +95,48 @@ static void where_scripts_cannot_read_it(void **state)
     ts_proxy_stop(proxy);
 }
 
+/* D14: AUTO works as ALL, says so, and does not ask again with each lock. STRICT refuses. */
+static void where_it_is_withheld(void **state)
+{
+    static const char *const answers[][2] = {{"TIME", "-NOPERM this user has no permissions\r\n"},
+                                             {"TIME", "-ERR unknown command 'TIME'\r\n"},
+                                             {"TIME", "-unsupported command 'TIME'\r\n"},
+                                             {"GET", "-MOVED 1 127.0.0.1:1\r\n"}};
+    rl_report *report = new_report();
+    (void)state;
+    for (size_t i = 0; i < sizeof answers / sizeof *answers; i++) {
+        ts_proxy *proxy = ts_proxy_to(P1);
+        rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO), *strict = trusting(ts_proxy_url(proxy), RL_TRUST_STRICT);
+        ts_proxy_answer(proxy, answers[i][0], -1, answers[i][1]);
+        for (int k = 0; k < 3; k++)
+            ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+        ts_equal(ts_proxy_requests(proxy, answers[i][0]), 1);
+        ts_equal(rl_client_check(client, report), RL_OK);
+        check_said(report, 0, RL_NODE_YES, "nobody sees when it forgets locks");
+        ts_equal(refused(strict, "job", LONG, 0, NULL), RL_E_AUTH);
+        rl_client_free(client);
+        rl_client_free(strict);
+        ts_proxy_stop(proxy);
+    }
+    rl_report_free(report);
+}
+
+/* D24: new servers are trusted at once, and one that forgot is not. */
+static void it_is_read_by_default(void **state)
+{
+    rl_client *client = trusting(ts_server_url(P1), RL_TRUST_DEFAULT);
+    rl_lock *lock = taken(client, "job", LONG);
+    (void)state;
+    ts_command(P1, "FLUSHALL");
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
+    rl_report *report = new_report();
+    ts_equal(rl_client_check(client, report), RL_OK); /* D14: a program can start meanwhile */
+    check_said(report, 0, RL_NODE_YES, "may have forgotten locks");
+    rl_report_free(report);
+    ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+}
+
 /* The server's data gets another id, as with its first replica. A client that is never idle knows the old one, and a new client the new one. */
 static void clients_come_to_agree(void **state)
 {
@@ -119,10 +161,8 @@ static void clients_come_to_agree(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(scripts_of_the_queue_read_it),
-        REAL_TEST(scripts_tell_of_a_loss),
-        REAL_TEST(where_scripts_cannot_read_it),
-        REAL_TEST(clients_come_to_agree),
+        REAL_TEST(scripts_of_the_queue_read_it), REAL_TEST(scripts_tell_of_a_loss), REAL_TEST(where_scripts_cannot_read_it),
+        REAL_TEST(where_it_is_withheld),         REAL_TEST(it_is_read_by_default),  REAL_TEST(clients_come_to_agree),
     };
     return REAL_RUN("canary", tests);
 }

@@ -127,6 +127,7 @@ static rl_client *client_through(void)
 {
     rl_options options = options_with(SOON, 300);
     options.proxy = proxy->plain;
+    options.trust = RL_TRUST_DEFAULT;
     return client_with(urls, &options);
 }
 
@@ -219,18 +220,39 @@ static void a_server_restarts(void **state)
     for (int i = 0; i < 3; i++)
         ts_server_restart(p.at[i]);
     rl_lock *lock = NULL;
-    ts_equal(rl_acquire(client, "job", LONG, LONG, &lock), RL_OK);
+    ts_equal(rl_acquire(client, "job", 2000, LONG, &lock), RL_OK); /* after the grace period */
     ts_equal(rl_release(lock), RL_OK);
     rl_client_free(client);
+}
+
+/* D25: the canary is read through any proxy. Who comes later keeps the same grace period, and begins no other. */
+static void a_loss_is_seen(void **state)
+{
+    rl_client *client = client_through(), *later = client_through();
+    (void)state;
+    warm_up(client);
+    rl_lock *lock = taken(client, "job", LONG);
+    warm_up(client);
+    for (int i = 0; i < 3; i++)
+        ts_command(p.at[i], "FLUSHALL");
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
+    warm_up(client);
+    char *canary = ts_get(P1, "rl:redlatch-trust");
+    warm_up(later);
+    ts_equal(refused(later, "job", LONG, 0, NULL), RL_BUSY);
+    ts_check(canary && ts_holds(P1, "rl:redlatch-trust", canary), "it was written again");
+    free(canary);
+    ts_equal(rl_extend(lock, LONG, NULL), RL_OK);
+    ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+    rl_client_free(later);
 }
 
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(the_servers_pass_the_check),
-        REAL_TEST(locks_work),
-        REAL_TEST(one_at_a_time),
-        REAL_TEST(a_server_restarts),
+        REAL_TEST(the_servers_pass_the_check), REAL_TEST(locks_work),     REAL_TEST(one_at_a_time),
+        REAL_TEST(a_server_restarts),          REAL_TEST(a_loss_is_seen),
     };
     char text[1024];
 
