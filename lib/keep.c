@@ -429,7 +429,7 @@ static void count(struct rli_keep *keep, const struct rli_round *round, struct r
     if (answer->outcome == RL_NODE_YES) {
         slot->yes |= rli_bit(node);
         if (rli_count(slot->yes) == quorum) {
-            rli_count_ratio(&keep->env->counts.slack, left, lock->ttl);
+            rli_note_slack(lock, left, now);
             (void)rli_note(lock, RL_LOG_RENEWED, now);
             RLI_PROBE(renewed, rli_lock_key(lock), left, lock->ttl, 0);
             rli_keep_renewed(keep, lock, now);

@@ -21,16 +21,29 @@ void rli_lock_hold(rl_lock *lock, rli_instant now)
     lock->env->counts.held++;
 }
 
+static rli_instant held_since(const rl_lock *lock)
+{
+    return (rli_instant)(((uint64_t)lock->since_high << 32 | lock->since) << since_shift);
+}
+
+void rli_note_slack(const rl_lock *lock, rli_span left, rli_instant now)
+{
+    rli_span so_far = now + left - held_since(lock);
+    bool began_short = so_far <= lock->env->terms.reserve && lock->env->terms.reserve < lock->ttl;
+
+    rli_count_ratio(&lock->env->counts.slack, left, began_short ? so_far : lock->ttl);
+}
+
 bool rli_lock_let_go(rl_lock *lock, rli_instant now)
 {
-    uint64_t since = (uint64_t)lock->since_high << 32 | lock->since;
+    rli_instant since = held_since(lock);
     rli_span held;
 
     if (!since)
         return false;
     lock->since = lock->since_high = 0;
     lock->env->counts.held--;
-    held = now - (rli_instant)(since << since_shift);
+    held = now - since;
     rli_count_time(&lock->env->counts.hold, held);
     if (lock->env->groups)
         rli_count_time(&rli_group(lock->env, lock->group)->hold, held);

@@ -197,9 +197,10 @@ void rli_place_called(struct rli_acquire *m, rli_instant now, bool alone, struct
  * little of that is left, it is asked for once more. */
 static bool is_given(struct rli_acquire *m, rli_instant now, struct rli_actions *out)
 {
-    rli_instant until = rli_confirmed(m->terms, m->place.asked, m->ttl);
+    rli_span lease = rli_min(m->ttl, m->terms->reserve);
+    rli_instant until = rli_confirmed(m->terms, m->place.asked, lease);
 
-    if (rli_until(until, now) < rli_max(m->terms->min_validity, m->ttl / 2))
+    if (rli_until(until, now) < rli_max(m->terms->min_validity, lease / 2))
         return false;
     m->e[m->place.node] = until;
     rli_acquire_finish(m, RL_OK, out);

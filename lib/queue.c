@@ -4,6 +4,15 @@
 
 #include <string.h>
 
+/* Can the lock begin with a lease as short as a reservation? Then its first renewal must be sure to be tried, and have time for an answer. */
+static bool may_begin_short(const rl_lock *lock)
+{
+    const struct rli_limits *limits = rli_lock_limits(lock);
+    const struct rli_terms *terms = &lock->env->terms;
+
+    return lock->renewing && (!limits || limits->touch_within == RLI_NEVER) && terms->reserve >= 4 * terms->node_timeout;
+}
+
 /* May the lock be given to its next holder by a server's word alone? Not for longer than it would be reserved for whoever does not come; and
  * a holder must not need more of the server than that word. */
 static bool may_be_given(const struct rli_op *op)
@@ -11,7 +20,8 @@ static bool may_be_given(const struct rli_op *op)
     const struct rli_env *env = op->engine->env;
     const struct rli_acquire *m = &op->machine.acquire;
 
-    return env->terms.nodes == 1 && !m->fence && !rli_lock_delay(op->lock) && m->ttl <= env->terms.reserve;
+    return env->terms.nodes == 1 && !m->fence && !rli_lock_delay(op->lock) &&
+           (m->ttl <= env->terms.reserve || may_begin_short(op->lock));
 }
 
 /* Who of this client stands first for the lock? */

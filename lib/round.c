@@ -249,7 +249,7 @@ static void name_place(const struct rli_round *round, uint32_t node, struct rli_
 
     if (round->kind == RLI_WAIT || round->kind == RLI_PLACE)
         rli_ticket_write(ticket, rli_node_channel(&round->rounds->nodes[node]),
-                         (ticket->direct ? round->slots->ttl : terms->reserve) / RLI_MS, subject->token);
+                         (ticket->direct ? rli_min(round->slots->ttl, terms->reserve) : terms->reserve) / RLI_MS, subject->token);
     subject->place = ticket->text;
     subject->place_len = ticket->length;
     subject->waited = rli_max(rli_until(rli_now(), round->since), 0);

@@ -569,6 +569,39 @@ static void a_short_lease_is_handed_over(void **state)
     ts_equal(ts_dbsize(P1), 0);
 }
 
+/* ... and one that is renewed, for as long as a reservation at first. Its first renewal is no sign of trouble. */
+static void a_renewed_lock_is_handed_over(void **state)
+{
+    enum { RESERVE = 6000 };
+    rl_options options = options_with(RESERVE / 4, SOON);
+    rl_stats_values values = {.size = sizeof values};
+    rl_stats *stats;
+    (void)state;
+    struct waiter waiter = {.client = client_with(ts_server_url(P1), &options)};
+    rl_lock *lock = taken_everywhere(waiter.client, 1);
+    waiter.request =
+        (rl_request){.size = sizeof(rl_request), .name = "wait", .name_len = 4, .ttl_ms = 20 * LONG, .wait_ms = LONG, .renew = 1};
+    ts_equal(pthread_create(&waiter.thread, NULL, wait_in_thread, &waiter), 0);
+    await_standing(1);
+    int64_t scripts = scripts_run();
+    ts_equal(rl_release(lock), RL_OK);
+    ts_equal(waiter_join(&waiter), RL_OK);
+    ts_equal(scripts_run() - scripts, 1);
+    int64_t left = ts_pttl(P1, "rl:wait");
+    ts_between(left, rl_lock_remaining_ms(waiter.lock), RESERVE);
+    while (rl_lock_remaining_ms(waiter.lock) <= RESERVE) {
+        ts_check(rl_lock_remaining_ms(waiter.lock) > 0, "it was not renewed");
+        ts_sleep_ms(10);
+    }
+    ts_equal(rl_stats_new(&stats), RL_OK);
+    ts_equal(rl_client_stats(waiter.client, stats), RL_OK);
+    ts_equal(rl_stats_get(stats, &values), RL_OK);
+    ts_between(values.slack.sum_ppm, 100000, 800000);
+    rl_stats_free(stats);
+    ts_equal(rl_release(waiter.lock), RL_OK);
+    rl_client_free(waiter.client);
+}
+
 /* ... also where servers may forget, if its canary comes with the lock. Whoever has not heard of the server for a while asks, too: so it may take
  * several turns on a busy machine. */
 static void a_lock_is_handed_over_with_the_canary(void **state)
@@ -819,6 +852,7 @@ int main(void)
         REAL_TEST(the_last_attempt_decides),
         REAL_TEST(the_lock_goes_round_in_order),
         REAL_TEST(a_short_lease_is_handed_over),
+        REAL_TEST(a_renewed_lock_is_handed_over),
         REAL_TEST(a_lock_is_handed_over_with_the_canary),
         REAL_TEST(a_forged_word_makes_no_holder),
         REAL_TEST(stopped_waiters_leave_the_queue),

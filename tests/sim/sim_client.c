@@ -1032,6 +1032,11 @@ static void make_async(struct client *client)
     options->reserve_ms = between(nature.calm ? 100 : 10, nature.longest_reserve);
     options->check_ms = between(nature.calm ? 1000 : 20, nature.longest_check);
     options->node_timeout_ms = between(20, nature.electing ? 100 : 250);
+    if (nature.renewing && nature.servers == 1 && !nature.calm &&
+        options->reserve_ms % 2) { /* renewed locks begin with a short lease */
+        options->node_timeout_ms = 20;
+        options->reserve_ms = 80;
+    }
     options->cleanup_timeout_ms = between(0, 250);
     options->quorum = (uint32_t)nature.quorum;
     options->fence = (uint32_t)nature.fence;

@@ -78,6 +78,19 @@ static void waits_until_it_is_free(void **state)
     ts_equal(run_tool("wait", "--urls", "unix:///no/such/socket", "job"), 69);
 }
 
+/* Without a fence a release hands the lock over, with a lease that is too short for a command. */
+static void runs_under_a_lock_that_was_handed_over(void **state)
+{
+    (void)state;
+    struct tool holder = start("run", "--fence", "none", "given", "sh", "-c", "echo ready; exec sleep 600");
+    await_text(&holder, "ready");
+    struct tool next = start("run", "--fence", "none", "-t", "60s", "given", "sleep", "0.2");
+    ts_check(ts_wait_present(server, "{rl:given}:queue", 30000), "it does not wait");
+    kill(holder.child.pid, SIGTERM);
+    (void)end_of(&holder);
+    ts_equal(end_of(&next), 0);
+}
+
 /* The holder hears of it, and its command ends. */
 static void breaks_a_lock(void **state)
 {
@@ -120,4 +133,4 @@ static void vouches(void **state)
 }
 
 TOOL_MAIN(2, "status", ts_test(shows_the_holder), ts_test(shows_all), ts_test(shows_json), ts_test(waits_until_it_is_free),
-          ts_test(breaks_a_lock), ts_test(vouches))
+          ts_test(breaks_a_lock), ts_test(vouches), ts_test(runs_under_a_lock_that_was_handed_over))

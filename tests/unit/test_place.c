@@ -175,6 +175,7 @@ static void a_late_grant_is_too_slow(void **state)
 static struct run *waiting_for_gift(struct run *r)
 {
     prepare(r, 1)->m.place.direct = true;
+    r->terms.reserve = TTL;
     event(r, RLI_START);
     r->now += MS;
     placed(r, TTL, 0);
@@ -198,6 +199,22 @@ static void a_gift_counts_from_the_last_request(void **state)
     waiting_for_gift(&r)->now += 5000 * MS; /* too little is left: it is asked for */
     told(&r, RLI_YOURS);
     assert_true(asks(&r, RLI_WAIT, 0) && r.out.due && !r.out.fresh_place && !r.out.fresh_token && r.e[0] == RLI_GONE);
+}
+
+/* A lock that is to be renewed is given for no longer than it would be reserved. */
+static void a_gift_is_no_longer_than_a_reservation(void **state)
+{
+    struct run r;
+
+    (void)state;
+    waiting_for_gift(&r)->terms.reserve = 1000 * MS;
+    told(&r, RLI_YOURS);
+    assert_true(ended(&r, RL_OK) && r.e[0] == rli_confirmed(&r.terms, T0 + 3001 * MS, 1000 * MS));
+
+    waiting_for_gift(&r)->terms.reserve = 1000 * MS;
+    r.terms.min_validity = 1000 * MS; /* who needs more claims it */
+    told(&r, RLI_YOURS);
+    assert_true(asks(&r, RLI_WAIT, 0));
 }
 
 /* While the answer to a look is awaited, nobody knows which came first. */
@@ -705,6 +722,7 @@ int main(void)
         cmocka_unit_test(a_gift_counts_from_the_last_request),
         cmocka_unit_test(a_gift_during_a_look_is_asked_for),
         cmocka_unit_test(a_gift_is_not_left_behind),
+        cmocka_unit_test(a_gift_is_no_longer_than_a_reservation),
         cmocka_unit_test(looks_by_itself),
         cmocka_unit_test(next_looks_soon),
         cmocka_unit_test(whoever_is_struck_off_looks_at_once),
