@@ -278,6 +278,23 @@ static void holder_is_killed(void)
     end_waiters(2);
 }
 
+/* ... and the first waiter is stopped: the one behind it looks a little later, and does not wait for it. */
+static void holder_is_killed_and_next_stopped(void)
+{
+    w.reserve_ms = 300;
+    w.check_ms = NEVER;
+    for (int i = 0; i < w.servers->count; i++)
+        ts_set_px(w.servers->at[i], KEY, foreign, NEVER);
+    start_waiter(0, LONG, 0);
+    signal_waiter(0, SIGSTOP);
+    for (int i = 0; i < w.servers->count; i++) /* what a dead holder leaves */
+        ts_set_px(w.servers->at[i], KEY, foreign, 300);
+    waiters[1] = (struct waiter){.ttl_ms = LONG};
+    waiters[1].child = ts_child_start(wait_for_lock, &waiters[1]);
+    await(1);
+    end_waiters(2);
+}
+
 static void queue_is_lost(void)
 {
     rl_client *client;
@@ -394,6 +411,7 @@ EVERYWHERE(next_ones_are_killed)
 EVERYWHERE(next_one_is_stopped)
 EVERYWHERE(next_ones_are_stopped)
 EVERYWHERE(holder_is_killed)
+EVERYWHERE(holder_is_killed_and_next_stopped)
 EVERYWHERE(queue_is_lost)
 EVERYWHERE(foreign_holder_releases)
 EVERYWHERE(queue_server_is_killed)
@@ -425,9 +443,16 @@ static void user_may_not_touch_queues(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        ts_test(test_next_ones_are_killed),   ts_test(test_next_one_is_stopped), ts_test(test_next_ones_are_stopped),
-        ts_test(test_holder_is_killed),       ts_test(test_queue_is_lost),       ts_test(test_foreign_holder_releases),
-        ts_test(test_queue_server_is_killed), ts_test(test_queue_server_hangs),  ts_test(user_may_not_touch_queues),
+        ts_test(test_next_ones_are_killed),
+        ts_test(test_next_one_is_stopped),
+        ts_test(test_next_ones_are_stopped),
+        ts_test(test_holder_is_killed),
+        ts_test(test_holder_is_killed_and_next_stopped),
+        ts_test(test_queue_is_lost),
+        ts_test(test_foreign_holder_releases),
+        ts_test(test_queue_server_is_killed),
+        ts_test(test_queue_server_hangs),
+        ts_test(user_may_not_touch_queues),
     };
     ts_need_server();
     return ts_run_group("queue", tests, sizeof tests / sizeof *tests, start_both, stop_both);
