@@ -309,7 +309,7 @@ static int try_all(bool full)
     return wrong;
 }
 
-/* S4.5, S4.6, S4.9. */
+/* S4.5, S4.6, S4.7, S4.9. */
 static void scripts_touch_no_lock_of_others(void **state)
 {
     (void)state;
