@@ -771,6 +771,46 @@ static void servers_that_forget_give_nothing_away(void **state)
     ts_command(P1, "DEL rl:redlatch-trust");
 }
 
+/* D2: a lock that was given in a grace period does not count when the word comes after its end. Meanwhile the server forgets once more, and the
+ * holder puts its lock back (model/handover.pml). A busy machine may miss that moment; then nothing is shown. */
+static void a_word_outlasts_the_grace(void **state)
+{
+    enum { TTL = 1500, BEFORE_END = 150, ON_ITS_WAY = 200 }; /* ms; after a longer silence the waiter would ask */
+    rl_options options = options_with(SOON, SOON);
+    ts_proxy *proxy = ts_proxy_to(P1);
+    struct waiter waiter;
+    rl_lock *held, *stray;
+    (void)state;
+    options.check_ms = TTL - BEFORE_END;
+    options.queue = RL_QUEUE_ON;
+    options.reserve_ms = LONG;
+    rl_client *unaware = client_with(ts_server_url(P1), &options); /* stands for one that has not read the canary yet */
+    options.trust = RL_TRUST_AUTO;
+    rl_client *holder = client_with(ts_server_url(P1), &options), *client = client_with(ts_proxy_url(proxy), &options);
+    warm_up(client);
+    ts_equal(rl_acquire(holder, "wait", TTL, LONG, &held), RL_OK);
+    waiter_start(&waiter, client, "wait", TTL, LONG);
+    (void)ts_wait_present(P1, "{rl:wait}:queue", TTL);
+    ts_command(P1, "FLUSHALL");
+    ts_equal(refused(holder, "notices", LONG, 0, NULL), RL_BUSY);
+    ts_equal(rl_acquire(unaware, "wait", LONG, LONG, &stray), RL_OK);
+    (void)ts_wait_present(P1, "{rl:wait}:queue", TTL); /* by its next look */
+    ts_sleep_ms(20);                                   /* from which it learns the new canary */
+    ts_proxy_delay(proxy, TS_DOWN, ON_ITS_WAY);
+    ts_equal(rl_release(stray), RL_OK);
+    ts_command(P1, "FLUSHALL");
+    (void)!rl_extend(held, TTL, NULL);
+    ts_equal(waiter_join(&waiter), RL_OK);
+    ts_check(rl_lock_remaining_ms(held) <= 0, "both hold it, for %lld and %lld ms", (long long)rl_lock_remaining_ms(held),
+             (long long)rl_lock_remaining_ms(waiter.lock));
+    rl_lock_free(held);
+    rl_lock_free(waiter.lock);
+    rl_client_free(client);
+    rl_client_free(holder);
+    rl_client_free(unaware);
+    ts_proxy_stop(proxy);
+}
+
 /* D4: a server that has forgotten who holds its locks keeps no queue for them: whoever waits stands on another one. */
 static void a_server_that_forgot_keeps_no_queue(void **state)
 {
@@ -859,6 +899,7 @@ int main(void)
         REAL_TEST(a_turn_outlives_the_connection),
         REAL_TEST(a_place_without_an_answer_is_given_up),
         REAL_TEST(servers_that_forget_give_nothing_away),
+        REAL_TEST(a_word_outlasts_the_grace),
         REAL_TEST(a_server_that_forgot_keeps_no_queue),
         REAL_TEST(an_imported_lock_is_passed_on),
         REAL_TEST(the_queue_outlives_the_latest_look),
