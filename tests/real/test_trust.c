@@ -133,12 +133,33 @@ static rl_lock *taken_on(ts_servers *servers, rl_client *client, int64_t ttl_ms,
     return lock;
 }
 
-static void try_way(const struct way *way, uint32_t trust, bool late)
+/* The grace period begins when the first client finds the loss. Whoever waits sleeps to its end, which the drift puts 1 % later. */
+struct watch {
+    int64_t since, held_up;
+};
+
+static struct watch watch_start(void)
+{
+    int64_t held_up = ts_held_up_ms();
+    return (struct watch){ts_now_ms(), held_up};
+}
+
+/* T2 */
+static void expect_in_time(struct watch watch, int64_t ttl_ms, const char *what)
+{
+    int64_t took = ts_now_ms() - watch.since, held_up = ts_held_up_ms() - watch.held_up;
+
+    ts_check(took <= ttl_ms + 100 * ts_slowness() + held_up, "%s: granted after %lld ms, with a ttl of %lld (held up for %lld)",
+             what, (long long)took, (long long)ttl_ms, (long long)held_up);
+}
+
+/* with: another lock, which the contender wants together with this one; or NULL. */
+static void try_way(const struct way *way, uint32_t trust, bool late, const char *with)
 {
     ts_servers servers;
     rl_client *holder, *other;
-    rl_lock *held, *wanted = NULL;
-    int rc;
+    rl_lock *held, *wanted;
+    struct watch watch;
 
     begin(&servers, way->servers, NULL);
     holder = client_that_trusts(servers.urls, trust);
@@ -151,10 +172,10 @@ static void try_way(const struct way *way, uint32_t trust, bool late)
     way->forget(&servers);
     if (late)
         other = client_that_trusts(servers.urls, trust);
-    rc = take(other, "job", TTL, LONG, NULL, &wanted);
-    if (rl_lock_remaining_ms(held) > 0 && rc == RL_OK)
-        ts_fail("%s: both hold it", way->name);
-    ts_check(rc == RL_OK, "%s: it was never granted again: %s", way->name, rl_strstatus(rc));
+    watch = watch_start();
+    wanted = won(other, TTL, with, 0);
+    ts_check(rl_lock_remaining_ms(held) <= 0, "%s: both hold it", way->name);
+    expect_in_time(watch, TTL, way->name);
     rl_lock_free(held);
     rl_lock_free(wanted);
     rl_client_free(holder);
@@ -168,7 +189,7 @@ static void try_all(uint32_t trust, bool late)
     for (int i = 0; i < trials(); i++)
         for (size_t k = 0; k < sizeof ways / sizeof *ways; k++)
             if (!(late && ways[k].all && trust == RL_TRUST_AUTO)) /* documented */
-                try_way(&ways[k], trust, late);
+                try_way(&ways[k], trust, late, NULL);
 }
 
 /* What it is for: without it, both hold the lock. */
@@ -217,7 +238,7 @@ static void auto_grants_nothing_twice_to_late_comers(void **state)
     try_all(RL_TRUST_AUTO, true);
 }
 
-/* One of several locks that were taken at once, wanted by itself. */
+/* One of several locks that were taken at once, wanted by itself, and as one of several. */
 static void several_are_not_granted_twice(void **state)
 {
     static const struct way several[] = {
@@ -227,10 +248,11 @@ static void several_are_not_granted_twice(void **state)
     (void)state;
     ts_time_limit(60 * trials());
     for (int i = 0; i < trials(); i++)
-        for (uint32_t trust = RL_TRUST_AUTO; trust <= RL_TRUST_STRICT; trust++) {
-            try_way(&several[0], trust, false);
-            try_way(&several[1], trust, false);
-        }
+        for (uint32_t trust = RL_TRUST_AUTO; trust <= RL_TRUST_STRICT; trust++)
+            for (int k = 0; k < 2; k++) {
+                try_way(&several[k], trust, false, NULL);
+                try_way(&several[k], trust, false, "desk");
+            }
 }
 
 /* Persistence that writes once a second: what it had not written is lost with the process, and a lock may be among it. */
@@ -347,10 +369,12 @@ static void start_pair(ts_servers *pair)
 
 static void expect_no_second(rl_client *other, rl_lock *held, int64_t ttl_ms)
 {
+    struct watch watch = watch_start();
     rl_lock *lock;
 
     ts_equal(take(other, "job", ttl_ms, LONG, NULL, &lock), RL_OK);
     ts_check(rl_lock_remaining_ms(held) <= 0, "both hold it");
+    expect_in_time(watch, ttl_ms, "the data of a replica");
     rl_lock_free(held);
     rl_lock_free(lock);
 }
@@ -665,6 +689,7 @@ static void lead_on(int count)
     ts_servers servers;
     rl_client *clients[2];
     rl_election *leader, *next;
+    struct watch watch;
     int64_t term, left, since;
 
     begin(&servers, count, NULL);
@@ -691,7 +716,11 @@ static void lead_on(int count)
     since = ts_now_ms();
     rl_election_free(leader);
     all_restart(&servers);
+    for (int i = 0; i < count; i++) /* it pauses before it connects again */
+        ts_check(ts_wait_present(servers.at[i], "rl:redlatch-trust", SOON), "the loss of server %d is not found", i);
+    watch = watch_start();
     ts_check(comes_to(next, RL_ELECTION_LEADING, LONG), "nobody leads any more");
+    expect_in_time(watch, RENEWED, "the next leader");
     ts_check(ts_now_ms() - since >= left, "%lld ms too soon", (long long)(left - (ts_now_ms() - since)));
     ts_check(rl_election_term(next) > term, "term %lld after %lld", (long long)rl_election_term(next), (long long)term);
     rl_election_free(next);

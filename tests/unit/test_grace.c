@@ -213,6 +213,29 @@ static void one_forgets_and_one_is_held(void **state)
     end();
 }
 
+/* T2. One forgot, one grants it, one refuses it: as if several had tried at once. But the pause after that ends with the grace period. */
+static void a_split_vote_waits_no_longer(void **state)
+{
+    (void)state;
+    begin_known(3);
+    put_key(&net.servers[2], "a", "another", 7, 1000000 * MS);
+    for (int i = 0; i < 20; i++) { /* pauses are random */
+        struct rli_op *op;
+        rl_lock *lock;
+        restart(0, true);
+        settle();
+        op = start_acquire("a", TTL, 60000);
+        pass((GRACE - 1) * MS);
+        assert_false(op->finished);
+        pass(10 * MS);
+        assert_true(op->finished);
+        assert_int_equal(take(op, &lock), RL_OK);
+        assert_int_equal(let_go(lock), RL_OK);
+        forget_logs();
+    }
+    end();
+}
+
 /* ---- Those who hold locks ---------------------------------------------------------------------------------------------------------------- */
 
 /* G3, G4. */
@@ -421,6 +444,7 @@ int main(void)
         cmocka_unit_test(the_grace_is_for_the_delay_too),
         cmocka_unit_test(one_of_three_forgets),
         cmocka_unit_test(one_forgets_and_one_is_held),
+        cmocka_unit_test(a_split_vote_waits_no_longer),
         cmocka_unit_test(an_extension_puts_the_lock_back),
         cmocka_unit_test(a_deleted_lock_is_not_put_back),
         cmocka_unit_test(an_old_copy_does_not_count),
