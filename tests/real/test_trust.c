@@ -312,6 +312,20 @@ static void get_to_know(rl_client *client)
     rl_report_free(report);
 }
 
+/* A quorum is enough for a lock: another server may not be connected yet, or at the end of its grace period. */
+static rl_lock *won_on_all(ts_servers *servers, rl_client *client, int64_t ttl_ms)
+{
+    for (;;) {
+        rl_lock *lock = won(client, ttl_ms, NULL, 0);
+        int have = 0;
+        for (int i = 0; i < servers->count; i++)
+            have += ts_holds(servers->at[i], "rl:job", rl_lock_token(lock));
+        if (have == servers->count)
+            return lock;
+        rl_release(lock);
+    }
+}
+
 /* A lease that ended too early is a lock that was forgotten, for all who knew the clock. */
 static void steps_of_clocks_grant_nothing_twice(void **state)
 {
@@ -328,9 +342,7 @@ static void steps_of_clocks_grant_nothing_twice(void **state)
             holder = client_that_trusts(servers.urls, trust);
             other = client_that_trusts(servers.urls, trust);
             get_to_know(other);
-            held = won(holder, ttl, NULL, 0);
-            for (int i = 0; i < count; i++) /* two of three are enough for it, and who is asked after the step grants it anew */
-                ts_check(ts_wait_present(servers.at[i], "rl:job", LONG), "server %d was not asked", i);
+            held = won_on_all(&servers, holder, ttl); /* who is asked after the step would grant it anew */
             for (int i = 0; i < count; i += 2)
                 ts_server_step(servers.at[i], 2 * LONG);
             wanted = won(other, ttl, NULL, 0);
