@@ -6,6 +6,8 @@
 
 #include "redlatch_election.h"
 
+#include <unistd.h>
+
 /* ms: a lease that is to run out while servers may have forgotten it; and one that is renewed, at a third, and must outlive them. */
 enum { TTL = 800, RENEWED = 6000 };
 
@@ -73,6 +75,29 @@ static void first_is_flushed(ts_servers *servers)
 static void first_goes_back(ts_servers *servers)
 {
     restart_empty(servers, 0, 1);
+}
+
+/* It writes each change to its log at once, and leaves it to the kernel when that reaches the disk. */
+static const char *const logging[] = {"--appendonly", "yes", "--appendfsync", "no", NULL};
+
+/* The log ends within the command that took the lock. */
+static void first_loses_power(ts_servers *servers)
+{
+    static const char *const names[] = {"appendonlydir/appendonly.aof.1.incr.aof", "appendonly.aof" /* before Redis 7 */};
+    char path[512], log[16384], *lock;
+    FILE *file = NULL;
+
+    for (int i = 0; i < 2 && !file; i++) {
+        snprintf(path, sizeof path, "%s/%s", ts_server_dir(servers->at[0]), names[i]);
+        file = fopen(path, "r");
+    }
+    ts_check(file, "it has no log");
+    ts_server_kill(servers->at[0]);
+    lock = memmem(log, fread(log, 1, sizeof log, file), "rl:job", 6);
+    fclose(file);
+    ts_check(lock && truncate(path, lock - log) == 0, "the log was not cut");
+    ts_server_restart(servers->at[0]);
+    ts_check(!ts_exists(servers->at[0], "rl:job") && ts_exists(servers->at[0], "rl:redlatch-trust"), "it has other data");
 }
 
 static const struct way {
@@ -161,7 +186,7 @@ static void try_way(const struct way *way, uint32_t trust, bool late, const char
     rl_lock *held, *wanted;
     struct watch watch;
 
-    begin(&servers, way->servers, NULL);
+    begin(&servers, way->servers, way->forget == first_loses_power ? logging : NULL);
     holder = client_that_trusts(servers.urls, trust);
     other = late ? NULL : client_that_trusts(servers.urls, trust);
     if (other)
@@ -253,6 +278,29 @@ static void several_are_not_granted_twice(void **state)
                 try_way(&several[k], trust, false, NULL);
                 try_way(&several[k], trust, false, "desk");
             }
+}
+
+static void try_alone(const struct way *way)
+{
+    ts_time_limit(60 * trials());
+    for (int i = 0; i < trials(); i++)
+        for (uint32_t trust = RL_TRUST_AUTO; trust <= RL_TRUST_STRICT; trust++) {
+            try_way(way, trust, false, NULL);
+            try_way(way, trust, true, NULL);
+        }
+}
+
+static void a_cut_log_grants_nothing_twice(void **state)
+{
+    (void)state;
+    try_alone(&(struct way){.name = "1 server, its log cut", .forget = first_loses_power, .servers = 1});
+}
+
+/* The other two know the lock. The one that forgot must not make the wait longer. */
+static void one_of_three_grants_nothing_twice(void **state)
+{
+    (void)state;
+    try_alone(&(struct way){.name = "3 servers, one restarts empty", .forget = first_restarts, .servers = 3});
 }
 
 /* Persistence that writes once a second: what it had not written is lost with the process, and a lock may be among it. */
@@ -395,7 +443,9 @@ static void expect_no_second(rl_client *other, rl_lock *held, int64_t ttl_ms)
 static void a_replica_is_promoted(void **state)
 {
     (void)state;
-    for (uint32_t trust = RL_TRUST_AUTO; trust <= RL_TRUST_STRICT; trust++) {
+    ts_time_limit(60 * trials());
+    for (int i = 0; i < 2 * trials(); i++) {
+        uint32_t trust = i % 2 ? RL_TRUST_STRICT : RL_TRUST_AUTO;
         ts_servers pair;
         start_pair(&pair);
         ts_proxy *proxy = ts_proxy_to(pair.at[0]);
@@ -459,6 +509,52 @@ static void strange_canaries(void **state)
         ts_check(take(client, "job", TTL, LONG, NULL, &lock) == RL_OK, "after %s", commands[i]);
         ts_equal(strncmp(ts_command(servers.at[0], "GET rl:redlatch-trust"), "v1:", 3), 0);
         rl_lock_free(lock);
+        rl_client_free(client);
+        ts_servers_stop(&servers);
+    }
+}
+
+/* T6. No answer may be so long: the server is of no use until somebody deletes that key. */
+static void a_huge_canary(void **state)
+{
+    ts_servers servers;
+    rl_client *client;
+    (void)state;
+    ts_servers_start(&servers, 1, NULL);
+    ts_command(servers.at[0], "SETRANGE rl:redlatch-trust 1048575 x");
+    client = client_that_trusts(servers.urls, RL_TRUST_AUTO);
+    ts_equal(refused(client, "job", TTL, 0, NULL), RL_E_NO_QUORUM);
+    ts_del(servers.at[0], "rl:redlatch-trust");
+    rl_lock_free(won(client, TTL, NULL, 0));
+    rl_client_free(client);
+    ts_servers_stop(&servers);
+}
+
+/* T6, D14. Without INFO the canary alone tells of a loss. Without the canary AUTO sees none, and STRICT takes no lock. */
+static void rights_are_missing(void **state)
+{
+    static const struct {
+        const char *user;
+        uint32_t trust;
+        int before, after; /* a loss */
+    } cases[] = {
+        {"ACL SETUSER bob on >pw ~* +@all -info", RL_TRUST_AUTO, RL_OK, RL_BUSY},
+        {"ACL SETUSER bob on >pw ~* +@all -info", RL_TRUST_STRICT, RL_OK, RL_BUSY},
+        {"ACL SETUSER bob on >pw ~*job* +@all", RL_TRUST_AUTO, RL_OK, RL_OK},
+        {"ACL SETUSER bob on >pw ~*job* +@all", RL_TRUST_STRICT, RL_E_AUTH, RL_E_AUTH},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        ts_servers servers;
+        rl_client *client;
+        char url[64];
+        begin(&servers, 1, NULL);
+        ts_command(servers.at[0], cases[i].user);
+        snprintf(url, sizeof url, "redis://bob:pw@127.0.0.1:%d", ts_server_port(servers.at[0]));
+        client = client_that_trusts(url, cases[i].trust);
+        ts_equal(refused(client, "job", LONG, 0, NULL), cases[i].before);
+        first_is_flushed(&servers);
+        ts_equal(refused(client, "job", LONG, 0, NULL), cases[i].after);
         rl_client_free(client);
         ts_servers_stop(&servers);
     }
@@ -583,8 +679,9 @@ static bool is_there(void *arg)
 
 /* Every server restarts empty, again and again, and one is flushed: whoever renews puts the lock back before anybody else can take it. It does
  * so where it knows that it had the lock: hence all have to be heard before the first loss. */
-static void outlive(int count, int rounds, const char *with)
+static void outlive(int count, const char *with)
 {
+    int rounds = trials() > 1 ? 12 : 2; /* 8 restarts, or 1 */
     ts_servers servers;
     struct polled other = {0};
     rl_client *client;
@@ -622,21 +719,21 @@ static void a_renewed_lock_outlives_its_server(void **state)
 {
     (void)state;
     ts_time_limit(60);
-    outlive(1, trials() > 1 ? 8 : 2, NULL);
+    outlive(1, NULL);
 }
 
 static void a_renewed_lock_outlives_all_servers(void **state)
 {
     (void)state;
     ts_time_limit(60);
-    outlive(3, trials() > 1 ? 8 : 2, NULL);
+    outlive(3, NULL);
 }
 
 static void several_renewed_locks_outlive_their_server(void **state)
 {
     (void)state;
     ts_time_limit(60);
-    outlive(1, trials() > 1 ? 8 : 2, "room");
+    outlive(1, "room");
 }
 
 /* By hand, and released although the server has forgotten it. */
@@ -778,6 +875,10 @@ int main(void)
         ts_test(a_replica_is_promoted),
         ts_test(a_server_takes_old_data),
         ts_test(strange_canaries),
+        ts_test(a_huge_canary),
+        ts_test(rights_are_missing),
+        ts_test(a_cut_log_grants_nothing_twice),
+        ts_test(one_of_three_grants_nothing_twice),
         ts_test(many_find_it_restarted),
         ts_test(all_grants_twice),
         ts_test(a_renewed_lock_outlives_its_server),
@@ -795,5 +896,5 @@ int main(void)
         ts_test(strict_grants_nothing_twice_to_late_comers),
     };
     ts_need_server();
-    return ts_run_spread(20, "trust", tests, sizeof tests / sizeof *tests, NULL, NULL);
+    return ts_run_spread(24, "trust", tests, sizeof tests / sizeof *tests, NULL, NULL);
 }
