@@ -65,12 +65,14 @@ static bool may_retry(const struct rli_acquire *m, rli_instant now)
 static rli_span pause_length(struct rli_acquire *m)
 {
     const struct rli_terms *t = m->terms;
+    rli_span length;
 
-    if (m->place.admitted) /* the lock is reserved for us, for so long: a few tries should fit in */
-        return rli_pause_split(&m->pause, t, m->ballot.slowest, rli_min(t->retry_max, t->reserve / 2));
-    if (m->verdict == RL_BUSY && (m->ballot.yes || m->place.in_vain))
-        return rli_pause_split(&m->pause, t, m->ballot.slowest, t->retry_max);
-    return rli_pause_plain(&m->pause, t);
+    if (!m->place.admitted && !(m->verdict == RL_BUSY && (m->ballot.yes || m->place.in_vain)))
+        return rli_pause_plain(&m->pause, t);
+    /* In our turn the lock is reserved for us, for so long: a few tries should fit in. */
+    length =
+        rli_pause_split(&m->pause, t, m->ballot.slowest, rli_min(t->retry_max, m->place.admitted ? t->reserve / 2 : RLI_NEVER));
+    return m->ballot.grace ? rli_pause_cut(&m->pause, t, length) : length;
 }
 
 /* ---- Failed attempts ------------------------------------------------------------------------------------------------------------- */

@@ -37,6 +37,13 @@ uint32_t rli_pause_told(const struct rli_pause *pause, const struct rli_terms *t
     return nodes;
 }
 
+rli_span rli_pause_cut(struct rli_pause *pause, const struct rli_terms *terms, rli_span length)
+{
+    rli_span free_in = until_free(pause, terms);
+
+    return free_in > 0 && free_in < length ? free_in + between(pause, 0, 5 * RLI_MS) : length;
+}
+
 rli_span rli_pause_plain(struct rli_pause *pause, const struct rli_terms *terms)
 {
     rli_span length, free_in = until_free(pause, terms);
