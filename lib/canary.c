@@ -246,11 +246,11 @@ bool rli_node_lets_prove(const struct rli_node *node, rli_instant now)
            now < rli_add(trust->skew.at, a_rest);
 }
 
-bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, const struct rli_proof *proof, rli_instant now)
+bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, const struct rli_proof *proof)
 {
     if (!request->creates || !request->life || !is_watched(node))
         return false;
-    if (request->proves && rli_node_proves(node, proof, request->sent, request->life, now))
+    if (request->proves && rli_node_proves(node, proof, request->sent, request->life))
         return false;
     node->conn.canary_apart |= request->proves && !proof->canary;
     if (node->trust.proved_to < request->end)
@@ -372,7 +372,7 @@ bool rli_node_has_rested(const struct rli_node *node, rli_instant now)
     return node->env->trust && rli_add(node->conn.used, a_rest) <= now;
 }
 
-bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life, rli_instant now)
+bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life)
 {
     struct rli_trusted *trust = &node->trust;
 
@@ -380,7 +380,7 @@ bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_i
         return true;
     if (trust->rested || trust->lineage.state != RLI_REQUEST_IDLE) /* whose data it has is not known yet */
         return false;
-    if (rli_node_doubts(node, life, now) || !rli_canary_is(&trust->canary, proof->canary, proof->canary_len))
+    if (rli_node_doubts(node, life, asked) || !rli_canary_is(&trust->canary, proof->canary, proof->canary_len))
         return false;
     see_clock(node, proof->time, asked);
     return !trust->stepped;

@@ -414,7 +414,7 @@ static void count(struct rli_keep *keep, const struct rli_round *round, struct r
     if (!rli_lock_counts(lock)) /* released or lost meanwhile: nothing that comes late revives it */
         return;
     left = rli_until(rli_lock_valid_until(lock), now);
-    if (rli_round_doubts(round, slot, node, now)) {
+    if (rli_round_doubts(round, slot, node)) {
         if (answer->outcome == RL_NODE_ABSENT && lock->e[node] > now && lock->renewing) /* it is put back */
             rli_keep_top_up(keep, slot, rli_bit(node), within_cap(lock, slot->ttl, now), now);
         rli_extend_doubt(answer, lock->e[node], now);

@@ -137,7 +137,7 @@ bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant 
 /* Does that hold for what it says of a lock that lives for `life`? Or is it not known at all what it remembers? */
 bool rli_node_doubts(const struct rli_node *node, rli_span life, rli_instant now);
 /* It has given a lock that lives for `life` to a waiter of ours, who had asked for it at that instant. Did it know then that the lock was free? */
-bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life, rli_instant now);
+bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life);
 /* It was not asked for that reason, which may be over by now: somebody may have vouched for it. */
 void rli_node_look_again(struct rli_node *node);
 
@@ -151,7 +151,7 @@ void rli_node_vouched(struct rli_node *node, const struct rli_reply *reply);
 
 /* The request was granted. Does that count only once the canary was read behind it? Then the sink's `proved` ends it. proof: what the
  * answer itself says of that. */
-bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, const struct rli_proof *proof, rli_instant now);
+bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, const struct rli_proof *proof);
 
 /* Writes the request, or queues it for the connection that it then brings about. bytes: the formatted command, if at hand.
  * False: out of memory; nothing was queued. */

@@ -156,10 +156,9 @@ bool rli_queue_knows(const struct rli_op *op, const struct rli_message *message)
                                           memcmp(message->token, rli_lock_token(lock), lock->token_len) == 0);
 }
 
-bool rli_queue_is_proved(const struct rli_op *op, const struct rli_message *message, rli_instant now)
+bool rli_queue_is_proved(const struct rli_op *op, const struct rli_message *message)
 {
-    return rli_node_proves(&op->engine->nodes[op->ticket->node], &message->proof, op->machine.acquire.place.asked, op->lock->ttl,
-                           now);
+    return rli_node_proves(&op->engine->nodes[op->ticket->node], &message->proof, op->machine.acquire.place.asked, op->lock->ttl);
 }
 
 void rli_queue_was_given(struct rli_op *op, rli_instant now)

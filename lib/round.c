@@ -172,9 +172,10 @@ struct rli_request *rli_round_request(struct rli_round *round, uint32_t node, rl
     return request;
 }
 
-bool rli_round_doubts(const struct rli_round *round, const struct rli_slot *slot, uint32_t node, rli_instant now)
+bool rli_round_doubts(const struct rli_round *round, const struct rli_slot *slot, uint32_t node)
 {
-    return !slot->lock->probe && rli_node_doubts(&round->rounds->nodes[node], slot->ttl + rli_lock_delay(slot->lock), now);
+    return !slot->lock->probe &&
+           rli_node_doubts(&round->rounds->nodes[node], slot->ttl + rli_lock_delay(slot->lock), round->requests[node].sent);
 }
 
 bool rli_round_reclaim(struct rli_round *round, uint32_t node, rli_instant now)

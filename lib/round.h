@@ -72,8 +72,9 @@ static inline struct rli_round *rli_round_of(const struct rli_request *request)
 struct rli_request *rli_round_request(struct rli_round *round, uint32_t node, rli_instant deadline);
 /* What that node is asked. */
 enum rli_kind rli_round_kind(const struct rli_round *round, uint32_t node);
-/* May the node have forgotten the lock of that slot? A probe is nobody's lock (D14). */
-bool rli_round_doubts(const struct rli_round *round, const struct rli_slot *slot, uint32_t node, rli_instant now);
+/* May the node have forgotten the lock of that slot when it was asked? Its answer may be read after the grace period, and is no better for that.
+ * A probe is nobody's lock (D14). */
+bool rli_round_doubts(const struct rli_round *round, const struct rli_slot *slot, uint32_t node);
 /* An extension has found the lock gone from a node that forgot it, and where we still have a lease: it is put back by the same request. False: it
  * cannot be. */
 bool rli_round_reclaim(struct rli_round *round, uint32_t node, rli_instant now);

@@ -72,7 +72,7 @@ static void op_vote(struct rli_op *op, const struct rli_round *round, uint32_t n
 {
     if (round == op->round) {
         if (op->type == RLI_OP_RELEASE && answer->outcome == RL_NODE_ABSENT && op->lock->e[node] > now &&
-            rli_round_doubts(round, round->slots, node, now))
+            rli_round_doubts(round, round->slots, node))
             answer->outcome = RL_NODE_YES; /* it forgot the lock, and gave it to nobody: the work was protected to its end */
         if (!rli_queue_asks_aside(op, round->kind))
             rli_op_note(op, node, answer);
@@ -238,13 +238,14 @@ static const int64_t *values_of(const struct rli_reply *reply, const struct rli_
 }
 
 /* What an extension is told by a node that may have forgotten the lock. True: the lock is being put back there, which is the vote. */
-static bool doubt(struct rli_request *request, struct rli_answer *answer, rli_instant now)
+static bool doubt(struct rli_request *request, struct rli_answer *answer)
 {
     struct rli_round *round = rli_round_of(request);
+    rli_instant now;
 
     if (request->reclaims && answer->outcome == RL_NODE_HELD_BY_OTHER) /* a renewal may have been faster */
         answer->outcome = RL_NODE_GRACE;
-    if (!rli_round_doubts(round, round->slots, request->node, now))
+    if (!rli_round_doubts(round, round->slots, request->node))
         return false;
     now = rli_now(); /* our lease there may be over since the answer came */
     if (answer->outcome == RL_NODE_ABSENT && !request->reclaims && rli_round_reclaim(round, request->node, now))
@@ -297,9 +298,9 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
     values = round->kind == RLI_RENEW ? values_of(reply, round) : NULL;
     if (round->kind == RLI_RENEW && !values)
         answer.outcome = RL_NODE_ERROR;
-    if (round->kind == RLI_EXTEND && doubt(request, &answer, now))
+    if (round->kind == RLI_EXTEND && doubt(request, &answer))
         return;
-    if (answer.outcome == RL_NODE_YES && rli_node_awaits_proof(node, request, &proof, now))
+    if (answer.outcome == RL_NODE_YES && rli_node_awaits_proof(node, request, &proof))
         request->fence = answer.fence;
     else
         vote(request, &answer, values, now);
@@ -311,7 +312,7 @@ static void proved(struct rli_request *request, bool good, rli_instant now)
     struct rli_answer answer = rli_answer_lost(good ? RL_NODE_YES : RL_NODE_GRACE, 0);
     const struct rli_round *round = rli_round_of(request);
 
-    if (good && rli_round_doubts(round, round->slots, request->node, now))
+    if (good && rli_round_doubts(round, round->slots, request->node))
         rli_extend_doubt(&answer, round->slots->lock->e[request->node], rli_now());
     good = answer.outcome == RL_NODE_YES;
     answer.unknown = !good;
@@ -335,7 +336,7 @@ static void told(void *owner, uint32_t node, const struct rli_message *message, 
     if (word == RLI_YOURS) {
         struct rli_answer given = rli_answer_lost(RL_NODE_YES, 0);
         rli_queue_was_given(op, now);
-        if (rli_queue_is_proved(op, message, now))
+        if (rli_queue_is_proved(op, message))
             rli_op_note(op, node, &given);
         else
             word = RLI_GO; /* to ask for it */

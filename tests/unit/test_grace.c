@@ -281,13 +281,12 @@ static void a_deleted_lock_is_not_put_back(void **state)
     end();
 }
 
-/* G2: the lease there was over; another may have had the lock since, until the server went back to an old snapshot. */
-static void an_old_copy_does_not_count(void **state)
+/* The lease on the first server is over; another may have had the lock since, until the server went back to an old snapshot. */
+static rl_lock *held_with_an_old_copy(void)
 {
     rl_lock *lock;
     struct rli_op *op;
-    rli_instant before;
-    (void)state;
+
     begin_known(3);
     lock = hold("a", TTL);
     net.servers[0].deaf = true;
@@ -295,19 +294,45 @@ static void an_old_copy_does_not_count(void **state)
     op = start_extend(lock, 4 * TTL);
     pass(600 * MS);
     assert_int_equal(take(op, NULL), RL_OK);
-    before = lock->e[0];
-    assert_true(before < fake.now);
+    assert_true(lock->e[0] < fake.now);
     net.servers[0].deaf = false;
     restart(0, true);
     put_key(&net.servers[0], "a", rli_lock_token(lock), strlen(rli_lock_token(lock)), TTL * MS);
     settle();
     forget_logs();
-    op = start_extend(lock, 4 * TTL);
+    return lock;
+}
+
+/* G2 */
+static void an_old_copy_does_not_count(void **state)
+{
+    rl_lock *lock = held_with_an_old_copy();
+    rli_instant before = lock->e[0];
+    struct rli_op *op = start_extend(lock, 4 * TTL);
+    (void)state;
     settle();
     assert_int_equal(take(op, NULL), RL_OK);
     expect_log(0, "CANARY, EXTEND a#2 1");
     assert_true(lock->e[0] == before);
     assert_true(lock->e[1] > fake.now + 3 * TTL * MS);
+    drop(lock);
+    end();
+}
+
+/* ... also if the answer is read when the grace period is over. */
+static void a_late_answer_is_of_the_grace_period(void **state)
+{
+    rl_lock *lock = held_with_an_old_copy();
+    struct rli_op *op;
+    (void)state;
+    pass((GRACE - 30) * MS);
+    net.servers[0].mute = true;
+    op = start_extend(lock, TTL);
+    pass(60 * MS);
+    net.servers[0].mute = false;
+    settle();
+    assert_int_equal(take(op, NULL), RL_OK);
+    assert_true(lock->e[0] < fake.now);
     drop(lock);
     end();
 }
@@ -448,6 +473,7 @@ int main(void)
         cmocka_unit_test(an_extension_puts_the_lock_back),
         cmocka_unit_test(a_deleted_lock_is_not_put_back),
         cmocka_unit_test(an_old_copy_does_not_count),
+        cmocka_unit_test(a_late_answer_is_of_the_grace_period),
         cmocka_unit_test(an_ended_lease_is_not_put_back),
         cmocka_unit_test(a_forgotten_lock_is_released),
         cmocka_unit_test(a_step_is_a_loss),
