@@ -111,8 +111,11 @@ int rli_run(rl_client *client, struct rli_op *op, rl_report *report, bool look_a
     now = rli_poll_prepare(&client->poll, look_at_all);
     rli_op_start(op, now);
     rli_poll_flush(&client->poll, now);
-    if (op->type == RLI_OP_RELEASE && op->machine.release.no_wait && !op->finished)
-        rli_op_expire(op, now);
+    if (op->type == RLI_OP_RELEASE && op->machine.release.no_wait && !op->finished) {
+        rli_pump_flush(&client->poll.pump, now); /* it is left to nobody else */
+        if (!op->finished)
+            rli_op_expire(op, now);
+    }
     rli_poll_wait(&client->poll, &waiter);
     while (!op->finished) {
         waiter.done = false;

@@ -75,6 +75,9 @@ static void call_keeper(struct rli_poll *poll)
 
 void rli_poll_flush(struct rli_poll *poll, rli_instant now)
 {
+    /* Each of them comes here, and the last sends for all in one write. If one is held up, the driver does: it reads for its patience at most. */
+    if (poll->rising && poll->pump.lent)
+        return;
     if (poll->pump.engine->dirty)
         rli_pump_flush(&poll->pump, now);
     if (!poll->driving)
@@ -227,9 +230,10 @@ static void sleep_until_woken(struct rli_poll *poll, struct rli_waiter *waiter)
     *poll->last = waiter;
     poll->last = &waiter->next;
     pthread_cond_init(&waiter->woken, NULL);
-    waiter->asleep = true;
+    waiter->asleep = poll;
     pthread_cond_wait(&waiter->woken, poll->mutex);
-    waiter->asleep = false;
+    waiter->asleep = NULL;
+    poll->rising -= waiter->done;
     pthread_cond_destroy(&waiter->woken);
     *waiter->link = waiter->next;
     if (waiter->next)
@@ -260,9 +264,11 @@ void rli_poll_wait(struct rli_poll *poll, struct rli_waiter *waiter)
 
 void rli_waiter_done(struct rli_waiter *waiter)
 {
-    waiter->done = true;
-    if (waiter->asleep)
+    if (waiter->asleep && !waiter->done) {
+        waiter->asleep->rising++;
         pthread_cond_signal(&waiter->woken);
+    }
+    waiter->done = true;
 }
 
 static void rest(struct rli_poll *poll)

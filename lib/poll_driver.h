@@ -20,7 +20,7 @@
 struct rli_waiter { /* on the stack of a thread that waits */
     struct rli_waiter *next, **link;
     bool done;
-    bool asleep;
+    struct rli_poll *asleep; /* in whose list of sleepers it is, or NULL */
     pthread_cond_t woken;
 };
 
@@ -38,6 +38,7 @@ struct rli_poll {
     pthread_mutex_t *mutex; /* the client's */
     struct rli_keeper keeper;
     struct rli_waiter *sleepers, **last;
+    uint32_t rising; /* sleepers that are done, and have not got the mutex yet */
     bool driving;
     const struct rli_waiter *driver; /* while driving: whom it drives for, or NULL */
     rli_instant driven_until;        /* ... and when it looks up at the latest */
@@ -57,7 +58,7 @@ void rli_poll_init(struct rli_poll *poll, struct rli_engine *engine, pthread_mut
  * the time. All of these functions: under the client's mutex. */
 rli_instant rli_poll_prepare(struct rli_poll *poll, bool all);
 
-/* Sends what there is to send. */
+/* Sends what there is to send; or leaves it to threads that were just woken, for a few milliseconds at most. */
 void rli_poll_flush(struct rli_poll *poll, rli_instant now);
 
 /* Until the waiter is done. */
