@@ -148,7 +148,7 @@ static uint32_t suspects(const struct rli_acquire *m)
 }
 
 /* An attempt has failed. */
-static void fail(struct rli_acquire *m, int verdict, rli_instant now, struct rli_actions *out)
+RLI_COLD static void fail(struct rli_acquire *m, int verdict, rli_instant now, struct rli_actions *out)
 {
     out->split = verdict == RL_BUSY && !m->cut_short && m->ballot.yes;
     m->asked_first = verdict == RL_BUSY && !m->cut_short ? suspects(m) : 0;
@@ -176,7 +176,7 @@ static void won(struct rli_acquire *m, rli_instant valid_until, rli_instant now,
 }
 
 /* The answer to our request for a place. */
-static void place_vote(struct rli_acquire *m, rli_instant now, const struct rli_answer *answer, struct rli_actions *out)
+RLI_COLD static void place_vote(struct rli_acquire *m, rli_instant now, const struct rli_answer *answer, struct rli_actions *out)
 {
     if (answer->outcome == RL_NODE_HELD_BY_OTHER) {
         rli_place_stand(m, now, answer, out);
@@ -191,7 +191,7 @@ static void place_vote(struct rli_acquire *m, rli_instant now, const struct rli_
 }
 
 /* The designated node mints once the quorum is won; its answer must find the lease valid (S8.3). */
-static void begin_minting(struct rli_acquire *m, rli_instant now, struct rli_actions *out)
+RLI_COLD static void begin_minting(struct rli_acquire *m, rli_instant now, struct rli_actions *out)
 {
     rli_instant by_node = rli_add(now, m->terms->node_timeout);
     rli_instant by_validity = rli_add(rli_valid_until(m->terms, m->e), -m->terms->min_validity);
@@ -284,7 +284,7 @@ static void judge(struct rli_acquire *m, rli_instant now, struct rli_actions *ou
 }
 
 /* A node that was asked to confirm: it did, or it no longer keeps our lock, or it may. */
-static void confirm_vote(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
+RLI_COLD static void confirm_vote(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
 {
     struct rli_ballot *b = &m->ballot;
     uint32_t bit = rli_bit(in->node);
@@ -304,7 +304,7 @@ static void confirm_vote(struct rli_acquire *m, rli_instant now, const struct rl
     judge_token(m, now, out);
 }
 
-static void mint_vote(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
+RLI_COLD static void mint_vote(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
 {
     if (in->answer->outcome != RL_NODE_YES) {
         fail(m, in->answer->denied ? RL_E_AUTH : RL_E_NO_QUORUM, now, out);
@@ -368,7 +368,7 @@ static void compare(struct rli_acquire *m, uint32_t node, int outcome)
 }
 
 /* A node's answer to the clean-up of the failed attempt. */
-static void clean_vote(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
+RLI_COLD static void clean_vote(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
 {
     struct rli_ballot *b = &m->ballot;
     uint32_t bit = rli_bit(in->node);
@@ -431,7 +431,7 @@ static void vote(struct rli_acquire *m, rli_instant now, const struct rli_input 
         judge(m, now, out);
 }
 
-static void woken(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
+RLI_COLD static void woken(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
 {
     if (now < m->wake)
         return;

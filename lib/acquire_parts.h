@@ -4,6 +4,7 @@
 #define RLI_ACQUIRE_PARTS_H
 
 #include "acquire.h"
+#include "hot.h"
 
 /* ---- acquire.c: attempts ------------------------------------------------------------------------------------------------------------ */
 
@@ -18,8 +19,8 @@ rli_instant rli_acquire_latest_start(const struct rli_acquire *m);
 bool rli_place_wins(const struct rli_acquire *m);
 
 /* Or stands in line for one. False: no node keeps a queue now. */
-bool rli_place_take(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
-void rli_place_leave(struct rli_acquire *m, struct rli_actions *out);                 /* if there is one */
+RLI_COLD bool rli_place_take(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
+RLI_COLD void rli_place_leave(struct rli_acquire *m, struct rli_actions *out);        /* if there is one */
 bool rli_place_lasts(const struct rli_acquire *m, rli_instant now);                   /* may it be kept for the next attempt? */
 void rli_place_look(struct rli_acquire *m, rli_instant now, struct rli_actions *out); /* is the lock free? */
 
@@ -34,8 +35,8 @@ bool rli_place_is_in_vain(const struct rli_place *place, rli_instant now);
 /* We are called once more: is it our turn, and are we to try at once? */
 bool rli_place_follows(struct rli_acquire *m);
 
-void rli_place_told(struct rli_acquire *m, rli_instant now, enum rli_word word, struct rli_actions *out);
-void rli_place_lost(struct rli_acquire *m, rli_instant now, struct rli_actions *out); /* with its connection */
-void rli_place_called(struct rli_acquire *m, rli_instant now, bool alone, struct rli_actions *out);
+RLI_COLD void rli_place_told(struct rli_acquire *m, rli_instant now, enum rli_word word, struct rli_actions *out);
+RLI_COLD void rli_place_lost(struct rli_acquire *m, rli_instant now, struct rli_actions *out); /* with its connection */
+RLI_COLD void rli_place_called(struct rli_acquire *m, rli_instant now, bool alone, struct rli_actions *out);
 
 #endif

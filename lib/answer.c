@@ -44,7 +44,7 @@ bool rli_is_fatal(const struct rli_reply *reply)
 }
 
 /* A server in cluster mode, or a proxy before some, refuses requests whose keys are in different hash slots, each in words of its own. */
-static bool is_cross_slot(const struct rli_reply *reply)
+RLI_COLD static bool is_cross_slot(const struct rli_reply *reply)
 {
     static const char *const words[] = {"CROSSSLOT", "cross-slot", "same slot", "non local key"};
     bool found = false;
@@ -137,7 +137,7 @@ static int outcome_of_script(const struct rli_reply *reply)
 }
 
 /* 1 = taken, 2 = reserved for us, {0, PTTL, rank} = we have a place; with a fourth, who holds the lock. */
-static int outcome_of_wait(enum rli_kind kind, const struct rli_reply *reply)
+RLI_COLD static int outcome_of_wait(enum rli_kind kind, const struct rli_reply *reply)
 {
     if (reply->type == RLI_INTEGER)
         return reply->integer == (kind == RLI_WAIT ? 1 : 2) ? RL_NODE_YES : RL_NODE_ERROR;
@@ -147,7 +147,7 @@ static int outcome_of_wait(enum rli_kind kind, const struct rli_reply *reply)
 }
 
 /* "<state> <ms left> <fence> <waiting> <id> <token>" (script.c). */
-static struct rli_answer read_inspection(const struct rli_reply *reply)
+RLI_COLD static struct rli_answer read_inspection(const struct rli_reply *reply)
 {
     static const char passed_on[] = "being passed on";
     struct rli_answer answer = {.outcome = RL_NODE_ERROR, .holder_left = RLI_NEVER};

@@ -5,14 +5,15 @@
 
 #include "ballot.h"
 #include "codec.h"
+#include "hot.h"
 
 /* The vote that a reply to a request of that kind is. Text points into the reply; sent, at and the flags are the caller's. */
 struct rli_answer rli_answer_from_reply(enum rli_kind kind, const struct rli_reply *reply);
 
 /* For a lock on so many names. A reply that has a number for each, as if there was one: that of the one with which we are worst off. And
  * what else such a reply tells: which one is held, and by whom. */
-struct rli_reply rli_reply_for_all(enum rli_kind kind, const struct rli_reply *reply, uint32_t names);
-void rli_answer_for_all(enum rli_kind kind, const struct rli_reply *reply, uint32_t names, struct rli_answer *answer);
+RLI_COLD struct rli_reply rli_reply_for_all(enum rli_kind kind, const struct rli_reply *reply, uint32_t names);
+RLI_COLD void rli_answer_for_all(enum rli_kind kind, const struct rli_reply *reply, uint32_t names, struct rli_answer *answer);
 
 /* A vote without a reply. */
 struct rli_answer rli_answer_lost(int outcome, int sys_errno);
@@ -21,9 +22,9 @@ struct rli_answer rli_answer_lost(int outcome, int sys_errno);
 bool rli_is_noscript(const struct rli_reply *reply);
 
 /* Does this error say that our credentials, or a command of ours, are refused? */
-bool rli_is_denial(const struct rli_reply *reply);
+RLI_COLD bool rli_is_denial(const struct rli_reply *reply);
 /* ... or it will not do it for another lasting reason: it has no such command, or the key belongs to another server of a cluster. */
-bool rli_is_withheld(const struct rli_reply *reply);
+RLI_COLD bool rli_is_withheld(const struct rli_reply *reply);
 
 /* Does this error mean that the connection is of no use (too many clients, protected mode)? */
 bool rli_is_fatal(const struct rli_reply *reply);
@@ -35,7 +36,7 @@ bool rli_is_misplaced(const struct rli_reply *reply);
 bool rli_is_loading(const struct rli_reply *reply);
 
 /* How much of an error's text may be shown. Some servers repeat the arguments of what they do not understand: a password, a token. */
-size_t rli_error_words(const struct rli_reply *reply);
+RLI_COLD size_t rli_error_words(const struct rli_reply *reply);
 
 /* The value of "field:" or "field=" in the text of INFO or CLIENT INFO; its length, 0 if it is not there. */
 size_t rli_field(const char *text, const char *field, const char **ret_value);

@@ -4,6 +4,7 @@
 #ifndef RLI_ASK_H
 #define RLI_ASK_H
 
+#include "hot.h"
 #include "machine.h"
 #include "view.h"
 
@@ -18,6 +19,6 @@ struct rli_ask {
     struct rli_ballot ballot;
 };
 
-void rli_ask_step(struct rli_ask *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
+RLI_COLD void rli_ask_step(struct rli_ask *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
 
 #endif

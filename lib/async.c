@@ -63,8 +63,8 @@ static int read_request(const rl_async *async, const rl_request *theirs, const s
     return rc == RL_OK && ret->cancel ? RL_E_INVALID : rc;
 }
 
-static int acquire(rl_async *async, const rl_request *theirs, const struct rli_names *names, rl_acquire_cb *cb, void *user_data,
-                   rl_op **ret_op)
+RLI_HOT static int acquire(rl_async *async, const rl_request *theirs, const struct rli_names *names, rl_acquire_cb *cb,
+                           void *user_data, rl_op **ret_op)
 {
     rl_request request;
     struct rli_op *op;
@@ -128,7 +128,7 @@ int rl_async_extend(rl_lock *lock, int64_t ttl_ms, rl_done_cb *cb, void *user_da
     return RL_OK;
 }
 
-static void part(rl_async *async, rl_lock *lock, rl_done_cb *cb, void *user_data)
+RLI_COLD static void part(rl_async *async, rl_lock *lock, rl_done_cb *cb, void *user_data)
 {
     rli_keep_end(&async->base.engine.keep, lock);
     rli_op_owe_release(&async->base.engine, lock, rli_now());
@@ -142,7 +142,7 @@ static void part(rl_async *async, rl_lock *lock, rl_done_cb *cb, void *user_data
     rli_async_ask_for_turn(async);
 }
 
-int rl_async_release(rl_lock *lock, rl_done_cb *cb, void *user_data)
+RLI_HOT int rl_async_release(rl_lock *lock, rl_done_cb *cb, void *user_data)
 {
     struct rli_client *client = lock ? rli_client_of(lock) : NULL;
     struct rli_op *op;

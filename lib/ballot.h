@@ -6,6 +6,7 @@
 #ifndef RLI_BALLOT_H
 #define RLI_BALLOT_H
 
+#include "hot.h"
 #include "quorum.h"
 
 /* What one node answered, or why it did not; decoded from the wire (answer.h) or made by the engine. */
@@ -60,7 +61,7 @@ void rli_ballot_close(struct rli_ballot *ballot, uint32_t unsent);
 
 /* RL_E_AUTH if every failure was a refusal of credentials or commands, RL_E_UNSUPPORTED if every one was that keys are apart, else
  * RL_E_NO_QUORUM. */
-int rli_ballot_failure(const struct rli_ballot *ballot);
+RLI_COLD int rli_ballot_failure(const struct rli_ballot *ballot);
 
 /* An acquisition's verdict by S2.8: RL_OK at q grants; RLI_UNDECIDED while q can be reached; else why not. */
 int rli_ballot_verdict(const struct rli_ballot *ballot, const struct rli_terms *terms);

@@ -80,7 +80,7 @@ static void fill_report(const struct rli_client *client, struct rli_op *op, int 
 }
 
 /* The caller of an acquisition hears why it still waits. In the callback there may be calls on the client. */
-static void tell_of_waiting(rl_client *client, struct rli_op *op, rl_report *report)
+RLI_COLD static void tell_of_waiting(rl_client *client, struct rli_op *op, rl_report *report)
 {
     struct rli_client *base = &client->base;
     const rl_request *request = op->news.request;
@@ -99,7 +99,7 @@ static void tell_of_waiting(rl_client *client, struct rli_op *op, rl_report *rep
     rli_poll_prepare(&client->poll, false); /* perhaps nobody has driven meanwhile */
 }
 
-int rli_run(rl_client *client, struct rli_op *op, rl_report *report, bool look_at_all)
+RLI_HOT int rli_run(rl_client *client, struct rli_op *op, rl_report *report, bool look_at_all)
 {
     struct rli_waiter waiter = {0};
     rli_instant now;
@@ -357,7 +357,7 @@ int rli_acquire(rl_client *client, const rl_request *request, const struct rli_n
     return rli_leave(&call, acquire(client, request, names, report, ret_lock));
 }
 
-int rl_acquire_with(rl_client *client, const rl_request *theirs, rl_report *report, rl_lock **ret_lock)
+RLI_HOT int rl_acquire_with(rl_client *client, const rl_request *theirs, rl_report *report, rl_lock **ret_lock)
 {
     rl_request request;
     int rc, fault;
@@ -474,7 +474,7 @@ static int release(rl_lock *lock, uint32_t flags, rl_report *report)
     return status;
 }
 
-int rl_release_with(rl_lock *lock, uint32_t flags, rl_report *report)
+RLI_HOT int rl_release_with(rl_lock *lock, uint32_t flags, rl_report *report)
 {
     struct rli_call call;
     int status;

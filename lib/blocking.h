@@ -6,6 +6,7 @@
 #include "redlatch.h"
 
 #include "client.h"
+#include "hot.h"
 #include "poll_driver.h"
 
 struct rl_client {
@@ -42,7 +43,7 @@ int rli_ask(rl_client *client, rl_lock *question, struct rli_op *op, rl_report *
 int rli_acquire(rl_client *client, const rl_request *request, const struct rli_names *names, rl_report *report, rl_lock **ret_lock);
 
 /* The thread that sees to renewals, made at the first call. False: there is none to be had. */
-bool rli_start_keeper(rl_client *client);
+RLI_COLD bool rli_start_keeper(rl_client *client);
 
 /* Somebody has woken the driver: perhaps to end waiting (stop.c). */
 void rli_stop_waiting(struct rli_poll *poll);

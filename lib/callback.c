@@ -113,7 +113,7 @@ static void op_done(struct rli_op *op)
     async->last_done = &op->async.next_done;
 }
 
-static void tell_leader(const rl_async *async, struct rli_op *op, int status, rli_instant now)
+RLI_COLD static void tell_leader(const rl_async *async, struct rli_op *op, int status, rli_instant now)
 {
     char buffer[RL_LEADER_BUFFER];
     rl_leader leader;
@@ -152,7 +152,7 @@ static void tell(rl_async *async, struct rli_op *op)
 }
 
 /* Releases that had no memory for an operation; what they owe is sent by and by. */
-static void tell_parted(rl_async *async, int status)
+RLI_COLD static void tell_parted(rl_async *async, int status)
 {
     rl_lock *lock = async->parted;
     rl_done_cb *callback = (rl_done_cb *)lock->front.tell.callback;
@@ -185,7 +185,7 @@ static void run_elections(rl_async *async)
         e->callback(e, &event, e->user_data);
 }
 
-static void end(rl_async *async);
+RLI_COLD static void end(rl_async *async);
 
 /* Tells what had been done when it was called; what the callbacks themselves bring about is for the next turn. */
 static void run_callbacks(rl_async *async)
@@ -217,7 +217,7 @@ static void run_callbacks(rl_async *async)
     }
 }
 
-void rli_async_turn(rl_async *async)
+RLI_HOT void rli_async_turn(rl_async *async)
 {
     if (rli_guard_forked(async->base.env.guard))
         return;
@@ -285,7 +285,7 @@ void rli_async_cancel(struct rli_op *op)
         rli_op_cancel(op, rli_now());
 }
 
-static void end(rl_async *async)
+RLI_COLD static void end(rl_async *async)
 {
     struct rli_op *op;
 
@@ -325,7 +325,7 @@ void rl_async_free(rl_async *async)
         end(async);
 }
 
-void rli_async_start(rl_async *async, struct rli_op *op, void (*callback)(void), void *user_data)
+RLI_HOT void rli_async_start(rl_async *async, struct rli_op *op, void (*callback)(void), void *user_data)
 {
     rli_instant now = rli_now();
 

@@ -4,6 +4,7 @@
 #define RLI_CALLBACK_PARTS_H
 
 #include "callback.h"
+#include "hot.h"
 
 #include "client.h"
 #include "pump.h"
@@ -30,6 +31,6 @@ void rli_async_ask_for_turn(rl_async *async);
 
 /* The operation begins; its callback comes from a turn. */
 void rli_async_start(rl_async *async, struct rli_op *op, void (*callback)(void), void *user_data);
-void rli_async_cancel(struct rli_op *op);
+RLI_COLD void rli_async_cancel(struct rli_op *op);
 
 #endif

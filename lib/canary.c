@@ -261,7 +261,7 @@ bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, c
 }
 
 /* It forgot what it had granted. From now on it is in its grace period, which counts for all clients once that is written. */
-static void has_forgotten(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
+RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_canary found = {0};
 
@@ -282,7 +282,7 @@ static void has_forgotten(struct rli_node *node, const struct rli_reply *reply, 
 }
 
 /* The data of another server: only a new connection tells what that means (rli_node_recognizes). */
-static void read_lineage(struct rli_node *node, const struct rli_reply *reply)
+RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply *reply)
 {
     const char *known = strrchr(node->conn.greeting.sight.run, ':'), *data;
     size_t length = reply->type == RLI_BULK ? rli_field(reply->text, "master_replid", &data) : 0;
@@ -318,7 +318,7 @@ static void read_clock(struct rli_node *node, const struct rli_request *request,
 }
 
 /* Its clock was put forward, or ours stood still, which looks the same: hence only STRICT makes all clients wait for it. */
-static void has_stepped(struct rli_node *node, rli_instant now)
+RLI_COLD static void has_stepped(struct rli_node *node, rli_instant now)
 {
     struct rli_canary old = node->trust.canary;
 

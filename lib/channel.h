@@ -8,6 +8,7 @@
 #define RLI_CHANNEL_H
 
 #include "env.h"
+#include "hot.h"
 
 struct rli_proof { /* what a server's clock and canary said when a script had just written a lock (trust.h) */
     rli_instant time;
@@ -16,7 +17,7 @@ struct rli_proof { /* what a server's clock and canary said when a script had ju
 };
 
 /* "<microseconds> <canary>". */
-struct rli_proof rli_proof_read(const char *text, size_t length);
+RLI_COLD struct rli_proof rli_proof_read(const char *text, size_t length);
 
 struct rli_message {
     enum rli_word word;

@@ -3,6 +3,7 @@
 #ifndef RLI_CHECK_H
 #define RLI_CHECK_H
 
+#include "hot.h"
 #include "machine.h"
 
 struct rli_check {
@@ -16,6 +17,6 @@ struct rli_check {
     struct rli_ballot ballot; /* of the current step */
 };
 
-void rli_check_step(struct rli_check *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
+RLI_COLD void rli_check_step(struct rli_check *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
 
 #endif

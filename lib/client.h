@@ -4,6 +4,7 @@
 #define RLI_CLIENT_H
 
 #include "engine.h"
+#include "hot.h"
 #include "options.h"
 
 #include <pthread.h>
@@ -57,10 +58,10 @@ rl_lock *rli_client_give_handle(struct rli_client *client, rl_lock *lock);
 void rli_client_take_handle(struct rli_client *client, rl_lock *lock);
 
 /* Blocking front: is this lock held already, by another handle of the same client? Looks at all of them. */
-bool rli_client_holds(const struct rli_client *client, const rl_lock *wanted, rli_instant now);
+RLI_COLD bool rli_client_holds(const struct rli_client *client, const rl_lock *wanted, rli_instant now);
 
 /* Is it closed, and nobody left who could use its memory? Then rli_client_free frees it: outside the mutex, which goes with it. */
 bool rli_client_unused(const struct rli_client *client);
-void rli_client_free(struct rli_client *client); /* the block that begins with it, too */
+RLI_COLD void rli_client_free(struct rli_client *client); /* the block that begins with it, too */
 
 #endif

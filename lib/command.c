@@ -82,7 +82,7 @@ static void grant(struct rli_command *command, const struct rli_subject *subject
 }
 
 /* SET, where the lock may be reserved: for us, or, to a holder that sets it again, for anybody. */
-static void take(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
+RLI_COLD static void take(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
 {
     eval(command, RLI_SCRIPT_TAKE, whole, subject);
     number(command, ttl / RLI_MS);
@@ -90,7 +90,7 @@ static void take(struct rli_command *command, const struct rli_subject *subject,
         name_place(command, subject);
 }
 
-static void top_up(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
+RLI_COLD static void top_up(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
 {
     if (subject->mode != RLI_FENCE_QUORUM || !subject->fence) {
         if (subject->queue)
@@ -126,7 +126,8 @@ static void release(struct rli_command *command, const struct rli_subject *subje
 }
 
 /* With a token the lock is taken, without one only reserved. */
-static void wait(struct rli_command *command, const struct rli_subject *subject, size_t token_len, rli_span ttl, bool whole)
+RLI_COLD static void wait(struct rli_command *command, const struct rli_subject *subject, size_t token_len, rli_span ttl,
+                          bool whole)
 {
     eval(command, RLI_SCRIPT_WAIT, whole, subject);
     add(command, subject->place, subject->place_len);
@@ -137,7 +138,7 @@ static void wait(struct rli_command *command, const struct rli_subject *subject,
     word(command, subject->due ? "1" : "0");
 }
 
-static void store(struct rli_command *command, const struct rli_subject *subject, bool whole)
+RLI_COLD static void store(struct rli_command *command, const struct rli_subject *subject, bool whole)
 {
     eval(command, RLI_SCRIPT_STORE, whole, subject);
     number(command, subject->fence);
@@ -147,7 +148,7 @@ static void store(struct rli_command *command, const struct rli_subject *subject
 }
 
 /* The value is the queue's key. */
-static void inspect(struct rli_command *command, const struct rli_subject *subject, bool whole)
+RLI_COLD static void inspect(struct rli_command *command, const struct rli_subject *subject, bool whole)
 {
     eval_script(command, RLI_SCRIPT_INSPECT, whole);
     word(command, "3");
@@ -217,8 +218,8 @@ static void release_all(struct rli_command *command, const struct rli_subject *s
 }
 
 /* What is asked about several names at once. */
-static void request_all(struct rli_command *command, enum rli_kind kind, const struct rli_subject *subject, rli_span ttl,
-                        bool whole)
+RLI_COLD static void request_all(struct rli_command *command, enum rli_kind kind, const struct rli_subject *subject, rli_span ttl,
+                                 bool whole)
 {
     if (kind == RLI_EXTEND) {
         extend_all(command, subject, ttl, whole);

@@ -65,7 +65,7 @@ static bool another_address_is_left(const struct rli_node *node)
 }
 
 /* A silent address takes at most half of the time while another one is left. */
-static void set_address_deadline(struct rli_node *node, rli_instant now)
+RLI_COLD static void set_address_deadline(struct rli_node *node, rli_instant now)
 {
     rli_instant half = rli_add(now, node->env->terms.node_timeout / 2);
     node->address_expires = another_address_is_left(node) ? rli_min(half, node->expires) : node->expires;

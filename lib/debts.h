@@ -9,6 +9,7 @@
 #define RLI_DEBTS_H
 
 #include "heap.h"
+#include "hot.h"
 #include "lock.h"
 #include "node.h"
 
@@ -37,14 +38,14 @@ bool rli_debts_init(struct rli_debts *debts, struct rli_node *node); /* false: o
 void rli_debts_free(struct rli_debts *debts);
 
 /* A release that has to reach the node once it can. */
-void rli_debts_add(struct rli_debts *debts, rl_lock *lock, rli_instant due, bool again);
+RLI_COLD void rli_debts_add(struct rli_debts *debts, rl_lock *lock, rli_instant due, bool again);
 
 /* The client ends: releases that are owed for later are due now. */
 void rli_debts_hurry(struct rli_debts *debts, rli_instant now);
 
 /* A release was answered with an error, or one of a debt's has ended well, or without an answer. */
-void rli_debts_trouble(struct rli_debts *debts, rli_instant now);
-void rli_debts_ended(struct rli_debts *debts, bool well, rli_instant now);
+RLI_COLD void rli_debts_trouble(struct rli_debts *debts, rli_instant now);
+RLI_COLD void rli_debts_ended(struct rli_debts *debts, bool well, rli_instant now);
 
 /* Sends what is due, if the node is ready. */
 void rli_debts_deliver(struct rli_debts *debts, rli_instant now);

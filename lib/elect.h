@@ -9,6 +9,7 @@
 #include "redlatch_event.h"
 #include "redlatch_stats.h"
 
+#include "hot.h"
 #include "run.h"
 #include "term.h"
 
@@ -83,7 +84,7 @@ void rli_election_end(rl_election *election, rli_instant now);
 void rli_election_free(rl_election *election); /* after its end */
 
 /* On a loop: one of those that have something to tell, which is in *ret; or NULL. */
-rl_election *rli_elections_take(const struct rli_engine *engine, rl_election_event *ret, rli_instant now);
+RLI_COLD rl_election *rli_elections_take(const struct rli_engine *engine, rl_election_event *ret, rli_instant now);
 bool rli_elections_call(const struct rli_engine *engine); /* is there one? */
 
 /* The next thing to tell; false: there is none. A term begins when it is told. */
@@ -127,7 +128,7 @@ void rli_herald_tick(rl_election *election, rli_instant now);
 rli_instant rli_herald_due(const rl_election *election);
 
 /* All of a client. */
-rli_instant rli_elections_due(const struct rli_engine *engine);
+RLI_COLD rli_instant rli_elections_due(const struct rli_engine *engine);
 void rli_elections_tick(const struct rli_engine *engine, rli_instant now);
 void rli_elections_end(const struct rli_engine *engine, rli_instant now);
 bool rli_elections_at_work(const struct rli_engine *engine); /* is there an answer to wait for that nobody waits for? */

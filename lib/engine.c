@@ -8,7 +8,7 @@
 
 #include <assert.h>
 
-rli_instant rli_engine_deadline(const struct rli_engine *engine)
+RLI_HOT rli_instant rli_engine_deadline(const struct rli_engine *engine)
 {
     rli_instant deadline = rli_min(rli_heap_due(&engine->timers), rli_heap_due(&engine->keep.timers));
 

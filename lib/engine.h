@@ -6,6 +6,7 @@
 #ifndef RLI_ENGINE_H
 #define RLI_ENGINE_H
 
+#include "hot.h"
 #include "run.h"
 
 /* urls: of the nodes; they and the env outlive the engine. False: out of memory; rli_engine_free all the same. */
@@ -14,7 +15,7 @@ void rli_engine_free(struct rli_engine *engine);
 
 /* When rli_engine_tick is due. */
 rli_instant rli_engine_deadline(const struct rli_engine *engine);
-void rli_engine_tick(struct rli_engine *engine, rli_instant now);
+RLI_COLD void rli_engine_tick(struct rli_engine *engine, rli_instant now);
 
 /* The releases that are owed are due now: the client ends. */
 void rli_engine_hurry(struct rli_engine *engine, rli_instant now);

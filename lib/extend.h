@@ -3,6 +3,7 @@
 #ifndef RLI_EXTEND_H
 #define RLI_EXTEND_H
 
+#include "hot.h"
 #include "machine.h"
 
 struct rli_extend {
@@ -20,7 +21,7 @@ struct rli_extend {
     struct rli_ballot ballot;
 };
 
-void rli_extend_step(struct rli_extend *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
+RLI_COLD void rli_extend_step(struct rli_extend *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
 
 /* The node may have forgotten the lock, or come back with an old copy of it. What it says then counts as far as our own lease there, until e,
  * goes on: nobody else can have got it there. */

@@ -4,6 +4,7 @@
 #define RLI_FAILURE_H
 
 #include "ballot.h"
+#include "hot.h"
 
 enum { RLI_MAX_WORDS = 200 };
 
@@ -16,6 +17,6 @@ struct rli_failure {
 };
 
 void rli_failure_note(struct rli_failure *failure, int outcome, int sys_errno, const char *words, size_t words_len);
-struct rli_answer rli_failure_answer(const struct rli_failure *failure); /* its text points into the failure */
+RLI_COLD struct rli_answer rli_failure_answer(const struct rli_failure *failure); /* its text points into the failure */
 
 #endif

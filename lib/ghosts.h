@@ -5,6 +5,7 @@
 #define RLI_GHOSTS_H
 
 #include "greeting.h"
+#include "hot.h"
 #include "request.h"
 
 enum { RLI_MAX_LOST = 4 };
@@ -30,6 +31,6 @@ bool rli_ghosts_kill(struct rli_ghosts *ghosts, uint32_t i, const struct rli_pee
 void rli_ghosts_killed(struct rli_ghosts *ghosts);
 
 /* The answer to a kill; `last`: no other is awaited. */
-void rli_ghosts_answered(struct rli_ghosts *ghosts, const struct rli_reply *reply, bool last);
+RLI_COLD void rli_ghosts_answered(struct rli_ghosts *ghosts, const struct rli_reply *reply, bool last);
 
 #endif

@@ -6,6 +6,7 @@
 #ifndef RLI_HEAP_H
 #define RLI_HEAP_H
 
+#include "hot.h"
 #include "instant.h"
 
 #include <stdbool.h>
@@ -24,7 +25,7 @@ struct rli_heap {
 };
 
 /* Makes room for that many timers, so that arming them cannot fail; false if out of memory. */
-bool rli_heap_reserve(struct rli_heap *heap, size_t timers);
+RLI_COLD bool rli_heap_reserve(struct rli_heap *heap, size_t timers);
 void rli_heap_free(struct rli_heap *heap);
 
 /* Arms, moves or (RLI_NEVER) disarms a timer. */

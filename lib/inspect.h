@@ -4,6 +4,7 @@
 #ifndef RLI_INSPECT_H
 #define RLI_INSPECT_H
 
+#include "hot.h"
 #include "machine.h"
 
 enum { RLI_MAX_FOUND = 4096 };
@@ -25,6 +26,6 @@ struct rli_inspect {
     struct rli_ballot ballot;
 };
 
-void rli_inspect_step(struct rli_inspect *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
+RLI_COLD void rli_inspect_step(struct rli_inspect *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
 
 #endif

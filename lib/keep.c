@@ -50,7 +50,7 @@ bool rli_keep_ask(struct rli_keep *keep, rl_lock *lock, const rl_request *reques
 }
 
 /* When to look at it again. */
-static void arm(struct rli_keep *keep, rl_lock *lock, rli_instant now)
+RLI_HOT static void arm(struct rli_keep *keep, rl_lock *lock, rli_instant now)
 {
     rli_instant at = rli_lock_valid_until(lock);
 
@@ -364,7 +364,7 @@ static struct rli_round *renew(struct rli_keep *keep, struct rli_round *batch, r
     return is_alone(lock) ? batch : NULL;
 }
 
-void rli_keep_tick(struct rli_keep *keep, rli_instant now)
+RLI_HOT void rli_keep_tick(struct rli_keep *keep, rli_instant now)
 {
     struct rli_round *batch = NULL;
     struct rli_timer *timer;
@@ -444,8 +444,8 @@ static int outcome_of(int64_t value)
     return value == 1 ? RL_NODE_YES : value == 0 ? RL_NODE_ABSENT : value == 2 ? RL_NODE_HELD_BY_OTHER : RL_NODE_ERROR;
 }
 
-void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint32_t node, const struct rli_answer *answer,
-                   const int64_t *values)
+RLI_HOT void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint32_t node, const struct rli_answer *answer,
+                           const int64_t *values)
 {
     struct rli_answer mine = *answer;
     rli_instant now = rli_now(); /* at its arrival some may have been held that are over by now */

@@ -9,6 +9,7 @@
 #ifndef RLI_KEEP_H
 #define RLI_KEEP_H
 
+#include "hot.h"
 #include "round.h"
 
 #include "redlatch.h"
@@ -35,17 +36,17 @@ void rli_keep_stop(struct rli_keep *keep, rl_lock *lock, rli_instant now); /* no
 
 /* Looks what e says of it now: published, armed anew, or lost. */
 void rli_keep_look(struct rli_keep *keep, rl_lock *lock, rli_instant now);
-void rli_keep_lose(struct rli_keep *keep, rl_lock *lock, rli_instant now);
+RLI_COLD void rli_keep_lose(struct rli_keep *keep, rl_lock *lock, rli_instant now);
 void rli_keep_end(struct rli_keep *keep, rl_lock *lock); /* not by loss */
 
 /* Is it over at that time? Whoever asks tells the holder so. */
-bool rli_keep_is_over(struct rli_keep *keep, rl_lock *lock, rli_instant now);
+RLI_COLD bool rli_keep_is_over(struct rli_keep *keep, rl_lock *lock, rli_instant now);
 
 /* A quorum has extended it. */
 void rli_keep_renewed(struct rli_keep *keep, rl_lock *lock, rli_instant now);
 
 /* Restores the lock of a slot on nodes that forgot it. */
-void rli_keep_top_up(struct rli_keep *keep, struct rli_slot *slot, uint32_t mask, rli_span ttl, rli_instant now);
+RLI_COLD void rli_keep_top_up(struct rli_keep *keep, struct rli_slot *slot, uint32_t mask, rli_span ttl, rli_instant now);
 
 /* Deals with the locks whose time has come; there may be more than one turn should do, then the next is due at once. */
 void rli_keep_tick(struct rli_keep *keep, rli_instant now);

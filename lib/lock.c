@@ -117,9 +117,8 @@ static rl_lock *make(struct rli_env *env, const struct parts *parts)
 
     if (!lock)
         return NULL;
-    memset(lock, 0, size);
-    lock->env = env;
-    lock->refs = 1;
+    *lock = (rl_lock){.env = env, .refs = 1};
+    memset(lock + 1, 0, size - sizeof *lock); /* of one memset the compiler would make that calloc */
     lock->nodes = nodes & 63;
     lock->key_len = (uint16_t)parts->key_len;
     lock->token_len = parts->token_len & 0x7f;

@@ -12,6 +12,7 @@
 #include "command.h"
 #include "env.h"
 #include "heap.h"
+#include "hot.h"
 #include "names.h"
 
 #include <stdatomic.h>
@@ -109,8 +110,8 @@ rl_lock *rli_lock_new(struct rli_env *env, const void *name, size_t name_len, co
                       unsigned room);
 
 /* The same on several names: one token, one e_i of each node, and one fencing token for all. */
-rl_lock *rli_lock_new_several(struct rli_env *env, const struct rli_names *names, const char *label, enum rli_fence mode,
-                              unsigned room);
+RLI_COLD rl_lock *rli_lock_new_several(struct rli_env *env, const struct rli_names *names, const char *label, enum rli_fence mode,
+                                       unsigned room);
 
 /* Is it on that name, by its key, too? */
 bool rli_lock_is_on(const rl_lock *lock, const char *key, size_t key_len);
@@ -126,7 +127,7 @@ rl_lock *rli_lock_new_question(struct rli_env *env, const void *name, size_t nam
 rl_lock *rli_lock_new_record(const rl_lock *lock, const char *record, size_t record_len);
 
 /* The same lock for another attempt, which takes over what was asked of the first one. */
-rl_lock *rli_lock_again(rl_lock *lock);
+RLI_COLD rl_lock *rli_lock_again(rl_lock *lock);
 
 /* A token of the client's random bytes; forgets what was known of the nodes. False: there are no random bytes. */
 bool rli_lock_fresh_token(rl_lock *lock);
@@ -149,8 +150,8 @@ rli_span rli_lock_may_last(const rl_lock *lock, rli_span ttl);
  * of it (keep.h): nobody calls this but for those. */
 enum rli_refreshed { RLI_LOCK_UNCHANGED, RLI_LOCK_CHANGED, RLI_LOCK_LOST };
 enum rli_refreshed rli_lock_refresh(rl_lock *lock, rli_instant now);
-void rli_lock_lose(rl_lock *lock, rli_instant now); /* which is not over */
-void rli_lock_end(rl_lock *lock);                   /* not by loss */
+RLI_COLD void rli_lock_lose(rl_lock *lock, rli_instant now); /* which is not over */
+void rli_lock_end(rl_lock *lock);                            /* not by loss */
 
 /* Until when it is held, if it is. */
 rli_instant rli_lock_valid_until(const rl_lock *lock);

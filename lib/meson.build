@@ -153,16 +153,25 @@ redlatch_compile = {
 shared_only = {'version': plain_version, 'soversion': soversion, 'install': true}
 static_only = {'install': want_static, 'build_by_default': want_static}
 
+# An optimized shared library is compiled as a whole, so that the way of a lock can be laid out in a few pieces (hot.h). Not the archive: who links
+# that may have another compiler. The other options save indirect jumps.
+as_a_whole = []
+if want_shared and get_option('optimization') in ['2', '3'] and cc.get_id() == 'gcc' and cc.has_link_argument('-flto=auto')
+  as_a_whole = cc.get_supported_arguments('-flto=auto', '-fno-plt', '-fno-semantic-interposition', '-fno-jump-tables')
+endif
+
 # nodelete: a name look-up may still run on a thread of its own when the host unloads the library.
 if want_shared
   redlatch_shared_lib = shared_library(
     'redlatch',
     redlatch_sources,
     dependencies: [hiredis_private ? hiredis_hidden_deps : hiredis_dep, threads_dep, tls_dep],
-    link_args: [redlatch_link_args, hiredis_private ? hiredis_hide : []],
+    link_args: [redlatch_link_args, as_a_whole, hiredis_private ? hiredis_hide : []],
     link_depends: redlatch_map,
-    kwargs: redlatch_compile + shared_only,
+    kwargs: redlatch_compile + shared_only + {'c_args': [redlatch_compile['c_args'], as_a_whole]},
   )
+endif
+if want_shared and as_a_whole == []
   redlatch_static_lib = static_library(
     'redlatch',
     objects: redlatch_shared_lib.extract_all_objects(recursive: false),

@@ -6,6 +6,8 @@
 #ifndef RLI_NAMES_H
 #define RLI_NAMES_H
 
+#include "hot.h"
+
 #include "redlatch.h"
 
 #include <stdbool.h>
@@ -35,7 +37,7 @@ static inline uint32_t rli_keys_count(const char *keys)
 struct rli_name rli_keys_next(const char **at);
 
 /* That of the lock at that place, from 0. */
-struct rli_name rli_keys_at(const char *keys, uint32_t place);
+RLI_COLD struct rli_name rli_keys_at(const char *keys, uint32_t place);
 
 /* Is this one of the locks' keys? */
 bool rli_keys_have(const char *keys, const char *key, size_t key_len);

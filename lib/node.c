@@ -28,7 +28,7 @@ static bool written(struct rli_node *node, size_t before)
     return true;
 }
 
-bool rli_node_write(struct rli_node *node, const struct rli_command *command)
+RLI_HOT bool rli_node_write(struct rli_node *node, const struct rli_command *command)
 {
     size_t before = rli_node_unsent(node);
     return rli_out_command(&node->out, command) && written(node, before);

@@ -16,6 +16,7 @@
 #include "channel.h"
 #include "facts.h"
 #include "ghosts.h"
+#include "hot.h"
 #include "out.h"
 #include "skew.h"
 
@@ -137,17 +138,17 @@ bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant 
 /* Does that hold for what it says of a lock that lives for `life`? Or is it not known at all what it remembers? */
 bool rli_node_doubts(const struct rli_node *node, rli_span life, rli_instant now);
 /* It has given a lock that lives for `life` to a waiter of ours, who had asked for it at that instant. Did it know then that the lock was free? */
-bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life);
+RLI_COLD bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life);
 /* It was not asked for that reason, which may be over by now: somebody may have vouched for it. */
-void rli_node_look_again(struct rli_node *node);
+RLI_COLD void rli_node_look_again(struct rli_node *node);
 
 /* What an operator should know of its memory; "" = nothing. text: room for that. */
 enum { RLI_MEMORY_TEXT = 96 };
 const char *rli_node_memory(const struct rli_node *node, char text[RLI_MEMORY_TEXT], rli_instant now);
 
 /* The command that vouches for it: it has forgotten no lock that is held. Then its answer. */
-void rli_node_vouch(const struct rli_node *node, struct rli_command *ret);
-void rli_node_vouched(struct rli_node *node, const struct rli_reply *reply);
+RLI_COLD void rli_node_vouch(const struct rli_node *node, struct rli_command *ret);
+RLI_COLD void rli_node_vouched(struct rli_node *node, const struct rli_reply *reply);
 
 /* The request was granted. Does that count only once the canary was read behind it? Then the sink's `proved` ends it. proof: what the
  * answer itself says of that. */
@@ -168,7 +169,7 @@ const char *rli_node_channel(const struct rli_node *node);
 
 /* Makes the connection listen on its channel, unless it does. False: it cannot. A request that `listens` does this by itself, before it and
  * in the same write: so no word can be missed. */
-bool rli_node_listen(struct rli_node *node, rli_instant now);
+RLI_COLD bool rli_node_listen(struct rli_node *node, rli_instant now);
 
 /* Does it owe an answer that decides whether a key of ours stays behind? */
 bool rli_node_owes(const struct rli_node *node);
@@ -202,11 +203,11 @@ void rli_node_failed(struct rli_node *node, int sys_errno, rli_instant now);
 void rli_node_insecure(struct rli_node *node, const char *words, bool denied, rli_instant now);
 void rli_node_received(struct rli_node *node, const char *bytes, size_t size, rli_instant now);
 void rli_node_sent(struct rli_node *node, size_t size, rli_instant now);
-void rli_node_blocked(struct rli_node *node, rli_instant now); /* the socket takes no more for now */
+RLI_COLD void rli_node_blocked(struct rli_node *node, rli_instant now); /* the socket takes no more for now */
 /* Nobody drove for a while: that time does not count for a connection in the making, once for each step: look-up, connect, handshake
  * (S11.1). */
 void rli_node_resumed(struct rli_node *node, rli_instant now);
-void rli_node_ended(struct rli_node *node, int sys_errno, rli_instant now);
+RLI_COLD void rli_node_ended(struct rli_node *node, int sys_errno, rli_instant now);
 static inline size_t rli_node_unsent(const struct rli_node *node)
 {
     return rli_out_unsent(&node->out);

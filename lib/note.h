@@ -3,6 +3,7 @@
 #ifndef RLI_NOTE_H
 #define RLI_NOTE_H
 
+#include "hot.h"
 #include "lock.h"
 #include "log.h"
 
@@ -17,7 +18,7 @@ void rli_note_slack(const rl_lock *lock, rli_span left, rli_instant now);
 void rli_note_begin(rl_lock *lock, const char *correlation);
 
 /* A new record, to be completed; NULL if nobody wants one of this kind. */
-rl_log_record *rli_note_add(rl_lock *lock, enum rl_log_kind kind, rli_instant now);
+RLI_COLD rl_log_record *rli_note_add(rl_lock *lock, enum rl_log_kind kind, rli_instant now);
 
 static inline rl_log_record *rli_note(rl_lock *lock, enum rl_log_kind kind, rli_instant now)
 {
@@ -25,7 +26,7 @@ static inline rl_log_record *rli_note(rl_lock *lock, enum rl_log_kind kind, rli_
 }
 
 /* It was lost while it was held; that is counted, too. */
-void rli_note_loss(rl_lock *lock, enum rl_lost_reason reason, rli_instant now);
+RLI_COLD void rli_note_loss(rl_lock *lock, enum rl_lost_reason reason, rli_instant now);
 
 /* A call about it has ended. */
 void rli_note_result(rl_lock *lock, enum rl_log_kind kind, enum rl_result result, rli_span took, rli_instant now);

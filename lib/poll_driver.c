@@ -50,7 +50,7 @@ static bool driver_may_wait_on(const struct rli_poll *poll)
 
 /* Until when the keeper should drive though no deadline has come: for answers about renewed locks, for an election, or for a connection in the
  * making that something waits for, so that a lock won without that node comes to it all the same. RLI_GONE = not at all. */
-static rli_instant keeper_drives_until(const struct rli_poll *poll)
+RLI_COLD static rli_instant keeper_drives_until(const struct rli_poll *poll)
 {
     const struct rli_engine *engine = poll->pump.engine;
 
@@ -73,7 +73,7 @@ static void call_keeper(struct rli_poll *poll)
     rli_waker_wake(poll->keeper.waker);
 }
 
-void rli_poll_flush(struct rli_poll *poll, rli_instant now)
+RLI_HOT void rli_poll_flush(struct rli_poll *poll, rli_instant now)
 {
     /* Each of them comes here, and the last sends for all in one write. If one is held up, the driver does: it reads for its patience at most. */
     if (poll->rising && poll->pump.lent)
@@ -87,7 +87,7 @@ void rli_poll_flush(struct rli_poll *poll, rli_instant now)
 }
 
 /* What the descriptors have to say counts before any deadline that has passed. */
-static rli_instant catch_up(struct rli_poll *poll)
+RLI_COLD static rli_instant catch_up(struct rli_poll *poll)
 {
     rli_pump_look(&poll->pump, true, rli_now());
     rli_engine_tick(poll->pump.engine, rli_now());
@@ -206,7 +206,7 @@ static rli_instant wait_by_polling(struct rli_poll *poll)
 }
 
 /* One turn: wait, read, judge, write. */
-static void turn(struct rli_poll *poll, const struct rli_waiter *waiter, rli_instant until)
+RLI_HOT static void turn(struct rli_poll *poll, const struct rli_waiter *waiter, rli_instant until)
 {
     struct rli_engine *engine = poll->pump.engine;
     rli_instant now;
@@ -223,7 +223,7 @@ static void turn(struct rli_poll *poll, const struct rli_waiter *waiter, rli_ins
     rli_pump_flush(&poll->pump, now);
 }
 
-static void sleep_until_woken(struct rli_poll *poll, struct rli_waiter *waiter)
+RLI_COLD static void sleep_until_woken(struct rli_poll *poll, struct rli_waiter *waiter)
 {
     waiter->next = NULL;
     waiter->link = poll->last;

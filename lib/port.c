@@ -98,7 +98,7 @@ bool rli_guard_forked(const struct rli_guard *guard)
     return !guard->alive || (guard->pid && guard->pid != getpid());
 }
 
-static bool fill_from_kernel(unsigned char *bytes, size_t size)
+RLI_COLD static bool fill_from_kernel(unsigned char *bytes, size_t size)
 {
     while (size > 0) { /* blocks only before the kernel's generator is seeded, early at boot */
         ssize_t n = getrandom(bytes, size, 0);
@@ -111,7 +111,7 @@ static bool fill_from_kernel(unsigned char *bytes, size_t size)
 }
 
 /* For where the call is not known, or a filter of system calls refuses it. */
-static bool fill_from_device(unsigned char *bytes, size_t size)
+RLI_COLD static bool fill_from_device(unsigned char *bytes, size_t size)
 {
     int fd = open("/dev/urandom", O_RDONLY | O_CLOEXEC);
     struct stat is;

@@ -4,13 +4,14 @@
 #ifndef RLI_PORT_H
 #define RLI_PORT_H
 
+#include "hot.h"
 #include "instant.h"
 
 #include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>
 
-void *rli_calloc(size_t size); /* zeroed; NULL if out of memory */
+RLI_COLD void *rli_calloc(size_t size); /* zeroed; NULL if out of memory */
 void *rli_realloc(void *memory, size_t size);
 void rli_free(void *memory);
 
@@ -46,16 +47,16 @@ struct rli_waker *rli_waker_new(void);           /* NULL: out of memory or descr
 int rli_waker_fd(const struct rli_waker *waker); /* readable = awake */
 /* Its owner: wake at that time at the latest (it may be sooner, from an earlier call). */
 void rli_waker_set(struct rli_waker *waker, rli_instant at);
-void rli_waker_wake(struct rli_waker *waker);  /* any thread */
-void rli_waker_clear(struct rli_waker *waker); /* its owner, once awake */
+RLI_COLD void rli_waker_wake(struct rli_waker *waker);  /* any thread */
+RLI_COLD void rli_waker_clear(struct rli_waker *waker); /* its owner, once awake */
 void rli_waker_drop(struct rli_waker *waker);
 
 /* A descriptor that becomes readable at a set time, which may be moved; for one to wait on who is not told otherwise. */
 int rli_alarm_new(void); /* -1: out of descriptors or memory */
 void rli_alarm_set(int alarm, rli_instant at);
-bool rli_alarm_move(int alarm, rli_instant at);    /* as set; false: it had become readable before */
-void rli_alarm_wait(int alarm, rli_instant until); /* until it is readable, or that time */
-void rli_alarm_free(int alarm);
+RLI_COLD bool rli_alarm_move(int alarm, rli_instant at); /* as set; false: it had become readable before */
+void rli_alarm_wait(int alarm, rli_instant until);       /* until it is readable, or that time */
+RLI_COLD void rli_alarm_free(int alarm);
 
 /* A thread that receives none of the host's signals; to be joined. False: none to be had. */
 bool rli_thread_start(void *(*run)(void *), void *arg, pthread_t *ret);

@@ -49,7 +49,7 @@ static void end_tls(struct rli_link *link)
         (void)rli_sock_send(link->fd, bytes, size);
 }
 
-static void close_link(struct rli_pump *pump, uint32_t node)
+RLI_COLD static void close_link(struct rli_pump *pump, uint32_t node)
 {
     struct rli_link *link = &pump->links[node];
 
@@ -84,7 +84,7 @@ static void connected(struct rli_node *node, struct rli_link *link, rli_instant 
         rli_node_failed(node, ENOMEM, now);
 }
 
-static void connect_node(struct rli_node *node, struct rli_link *link, rli_instant now)
+RLI_COLD static void connect_node(struct rli_node *node, struct rli_link *link, rli_instant now)
 {
     const struct rli_address *address = &node->addresses[node->address % node->address_count];
     int fd = rli_sock_open(address, node->env->terms.path_timeout, &link->connecting);
@@ -138,14 +138,14 @@ static void start_lookup(struct rli_node *node, struct rli_link *link, rli_insta
 }
 
 /* One look-up at a time: one that hangs is waited for, however many attempts that costs, and its answer then too old. */
-static void resolve_node(struct rli_node *node, struct rli_link *link, rli_instant now)
+RLI_COLD static void resolve_node(struct rli_node *node, struct rli_link *link, rli_instant now)
 {
     if (node->state == RLI_NODE_RESOLVING && (!link->lookup || !take_lookup(node, link, now)))
         start_lookup(node, link, now);
 }
 
 /* The connection has ended by itself, or by the fault of TLS. If it was given up, that is all there was to wait for. */
-static void ended(struct rli_node *node, struct rli_link *link, int sys_errno, rli_instant now)
+RLI_COLD static void ended(struct rli_node *node, struct rli_link *link, int sys_errno, rli_instant now)
 {
     bool denied;
     const char *fault = link->tls ? rli_tls_fault(link->tls, &denied) : NULL;
@@ -174,7 +174,7 @@ static ssize_t send_some(struct rli_node *node, struct rli_link *link, rli_insta
 }
 
 /* A server that refuses our certificate says so, and resets the connection if the greeting is under way by then. */
-static void hear_refusal(struct rli_link *link)
+RLI_COLD static void hear_refusal(struct rli_link *link)
 {
     char bytes[1024];
     ssize_t n = rli_sock_receive(link->fd, bytes, sizeof bytes);
@@ -207,7 +207,7 @@ static bool take(struct rli_node *node, enum rli_want want)
 }
 
 /* With TLS the peer is told first, as part of the stream. */
-static void shut(struct rli_node *node, struct rli_link *link, rli_instant now)
+RLI_COLD static void shut(struct rli_node *node, struct rli_link *link, rli_instant now)
 {
     if (link->tls && !has_unsent(node, link)) {
         rli_tls_end(link->tls);
@@ -238,7 +238,7 @@ static void flush_node(struct rli_pump *pump, uint32_t i, rli_instant now)
         shut(node, link, now);
 }
 
-void rli_pump_flush(struct rli_pump *pump, rli_instant now)
+RLI_HOT void rli_pump_flush(struct rli_pump *pump, rli_instant now)
 {
     while (pump->engine->dirty) {
         uint32_t i = (uint32_t)__builtin_ctz(pump->engine->dirty);
@@ -254,7 +254,7 @@ bool rli_pump_wants_write(const struct rli_pump *pump, uint32_t node)
 }
 
 /* What came is for TLS; the node gets what it says. */
-static void decipher(struct rli_pump *pump, uint32_t i, const char *bytes, size_t size, rli_instant now)
+RLI_COLD static void decipher(struct rli_pump *pump, uint32_t i, const char *bytes, size_t size, rli_instant now)
 {
     struct rli_node *node = &pump->engine->nodes[i];
     struct rli_link *link = &pump->links[i];
@@ -293,7 +293,7 @@ void rli_pump_received(struct rli_pump *pump, uint32_t i, const char *bytes, ssi
 }
 
 /* to_end: until there is nothing more or the stream ends, not just until a read is short, after which more is unlikely. */
-static void read_node(struct rli_pump *pump, uint32_t i, bool to_end, rli_instant now)
+RLI_HOT static void read_node(struct rli_pump *pump, uint32_t i, bool to_end, rli_instant now)
 {
     struct rli_node *node = &pump->engine->nodes[i];
     struct rli_link *link = &pump->links[i];

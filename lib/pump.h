@@ -4,6 +4,7 @@
 #define RLI_PUMP_H
 
 #include "engine.h"
+#include "hot.h"
 
 #include <sys/types.h>
 
@@ -36,7 +37,7 @@ bool rli_pump_wants_write(const struct rli_pump *pump, uint32_t node);
 void rli_pump_readable(struct rli_pump *pump, uint32_t node, rli_instant now);
 /* What a thread that waited by itself has got. */
 void rli_pump_received(struct rli_pump *pump, uint32_t node, const char *bytes, ssize_t size, rli_instant now);
-void rli_pump_writable(struct rli_pump *pump, uint32_t node, rli_instant now);
+RLI_COLD void rli_pump_writable(struct rli_pump *pump, uint32_t node, rli_instant now);
 
 /* Around a system call on the descriptors without the mutex. Meanwhile a connection that is done with is only shut down, which wakes
  * the call, or its descriptor could be somebody else's by then; it is closed when the call is over (S11.4). */
@@ -44,7 +45,7 @@ void rli_pump_hold(struct rli_pump *pump);
 void rli_pump_let_go(struct rli_pump *pump);
 
 /* Hands over the look-ups that have ended: for when the waker was woken. */
-void rli_pump_lookups(struct rli_pump *pump, rli_instant now);
+RLI_COLD void rli_pump_lookups(struct rli_pump *pump, rli_instant now);
 
 /* Before more is sent, or a deadline believed: reads from each node that wants a look, to the end of what there is, and (`all`) once from
  * each that owes an answer; and takes notice of what has become of connections in the making. */

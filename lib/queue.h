@@ -3,6 +3,7 @@
 #ifndef RLI_QUEUE_H
 #define RLI_QUEUE_H
 
+#include "hot.h"
 #include "op.h"
 
 /* Fills in what the machine has to know before its start. */
@@ -13,23 +14,23 @@ void rli_queue_notice(struct rli_engine *engine, const struct rli_round *round, 
 void rli_queue_give_back(struct rli_engine *engine, const rl_lock *lock, rli_instant now); /* it is about to be released */
 
 /* Nodes that may keep a queue for us now. */
-uint32_t rli_queue_keepers(const struct rli_op *op, rli_instant now);
+RLI_COLD uint32_t rli_queue_keepers(const struct rli_op *op, rli_instant now);
 
 /* Of several names, which one is to be waited for? The one that most nodes have said is held. */
-void rli_queue_aim(struct rli_op *op);
+RLI_COLD void rli_queue_aim(struct rli_op *op);
 
 /* Is the request about one of several names only? Then the report keeps what was said about all. */
 bool rli_queue_asks_aside(const struct rli_op *op, enum rli_kind kind);
 
 /* A new place is asked for on that node; false: out of memory. */
-bool rli_queue_enter(struct rli_op *op, uint32_t node);
+RLI_COLD bool rli_queue_enter(struct rli_op *op, uint32_t node);
 
 /* Do others of this client wait for the lock, and stand before it? Then it stands in line with them. */
-bool rli_queue_is_behind(const struct rli_op *op);
-void rli_queue_line_up(struct rli_op *op);
+RLI_COLD bool rli_queue_is_behind(const struct rli_op *op);
+RLI_COLD void rli_queue_line_up(struct rli_op *op);
 
 /* The round is by right of the operation's place. */
-void rli_queue_vouch(const struct rli_op *op, struct rli_round *round, bool due);
+RLI_COLD void rli_queue_vouch(const struct rli_op *op, struct rli_round *round, bool due);
 
 /* Only whoever has seen the place's token can say that the lock is its own (D1). */
 bool rli_queue_knows(const struct rli_op *op, const struct rli_message *message);
@@ -39,6 +40,6 @@ bool rli_queue_is_proved(const struct rli_op *op, const struct rli_message *mess
 void rli_queue_was_given(struct rli_op *op, rli_instant now);
 
 /* The place is given up, and its node told: on the connection that has its channel, or, if that was cut off, on the next. */
-void rli_queue_leave(struct rli_op *op, rli_instant now);
+RLI_COLD void rli_queue_leave(struct rli_op *op, rli_instant now);
 
 #endif

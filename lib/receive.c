@@ -90,7 +90,7 @@ static bool wants_replies(const struct rli_node *node)
     return node->conn.codec && (node->state != RLI_NODE_DRAINING || node->owed.first);
 }
 
-static void take_by_reader(struct rli_node *node, const char *bytes, size_t size, rli_instant now)
+RLI_COLD static void take_by_reader(struct rli_node *node, const char *bytes, size_t size, rli_instant now)
 {
     bool fed = rli_codec_feed(node->conn.codec, bytes, size);
     struct rli_reply reply;
@@ -103,7 +103,7 @@ static void take_by_reader(struct rli_node *node, const char *bytes, size_t size
     }
 }
 
-void rli_node_received(struct rli_node *node, const char *bytes, size_t size, rli_instant now)
+RLI_HOT void rli_node_received(struct rli_node *node, const char *bytes, size_t size, rli_instant now)
 {
     struct rli_reply reply;
 

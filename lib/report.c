@@ -53,7 +53,7 @@ static char *copy_of(const char *text, size_t length)
 /* The server's words go into logs: control characters and everything else that is not printable ASCII become \xhh. Some servers and
  * proxies repeat what they were told: a run of 6 bytes or more of the password becomes "***". One that is shorter hides all words that
  * it is found in, since what is left of them would tell it. */
-static char *escaped(const char *text, size_t length, const char *password)
+RLI_COLD static char *escaped(const char *text, size_t length, const char *password)
 {
     static const char digits[] = "0123456789abcdef", hidden[] = "words that hold the password";
     char out[MAX_TEXT], *to = out;
@@ -170,7 +170,7 @@ static int64_t left_of(const struct rli_result *result)
     return told ? rli_to_ms_ceil(result->holder_left) : -1;
 }
 
-void rli_report_fill(rl_report *report, const struct rli_url *urls, const struct rli_result *results, uint32_t count)
+RLI_HOT void rli_report_fill(rl_report *report, const struct rli_url *urls, const struct rli_result *results, uint32_t count)
 {
     if (!report)
         return;

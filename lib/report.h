@@ -7,6 +7,7 @@
 
 #include "ballot.h"
 #include "facts.h"
+#include "hot.h"
 #include "url.h"
 
 /* One node's result inside an operation. The texts are copies, made only if somebody will read them. */
@@ -27,14 +28,14 @@ struct rli_result {
 void rli_result_set(struct rli_result *result, const struct rli_answer *answer, const struct rli_url *node);
 void rli_result_clear(struct rli_result *result, int outcome);
 void rli_result_move(struct rli_result *to, struct rli_result *from);
-void rli_result_say(struct rli_result *result, const char *text, const struct rli_url *node); /* adds words to an answer */
+RLI_COLD void rli_result_say(struct rli_result *result, const char *text, const struct rli_url *node); /* adds words to an answer */
 
 /* NULL reports are fine. */
 void rli_report_reset(rl_report *report);
 void rli_report_fill(rl_report *report, const struct rli_url *urls, const struct rli_result *results, uint32_t count);
 /* Of a lock on several names, with these keys (names.h): each node says which one is held. */
-void rli_report_add_names(rl_report *report, const struct rli_url *urls, const struct rli_result *results, const char *keys,
-                          size_t prefix_len);
+RLI_COLD void rli_report_add_names(rl_report *report, const struct rli_url *urls, const struct rli_result *results,
+                                   const char *keys, size_t prefix_len);
 void rli_report_set_facts(rl_report *report, uint32_t node, const struct rli_facts *facts);
 void rli_report_set_fault(rl_report *report, int fault);       /* of a call that was refused */
 void rli_report_set_free_in(rl_report *report, rli_span span); /* RLI_NEVER: not known */

@@ -197,7 +197,7 @@ static bool is_to_be_renewed(const struct rli_round *round, const rl_lock *lock)
     return lock->state != RLI_LOCK_OVER && (lock->renewing || round->trial);
 }
 
-static void build_renewal(const struct rli_round *round, bool whole_script, struct rli_command *ret)
+RLI_HOT static void build_renewal(const struct rli_round *round, bool whole_script, struct rli_command *ret)
 {
     const rl_lock *first = round->slots->lock;
 
@@ -243,7 +243,7 @@ static void name_queue(const struct rli_round *round, struct rli_subject *subjec
 }
 
 /* The place as the node knows it. A request for one names the channel of the connection that it is about to be sent on. */
-static void name_place(const struct rli_round *round, uint32_t node, struct rli_subject *subject)
+RLI_COLD static void name_place(const struct rli_round *round, uint32_t node, struct rli_subject *subject)
 {
     const struct rli_terms *terms = &round->rounds->env->terms;
     struct rli_ticket *ticket = round->ticket;
@@ -321,7 +321,7 @@ bool rli_round_refuses(const struct rli_round *round, uint32_t node, rli_instant
     return rli_node_distrusts(&rounds->nodes[node], life_of(round), now, ret);
 }
 
-uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_instant deadline, rli_instant now)
+RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_instant deadline, rli_instant now)
 {
     struct rli_rounds *rounds = round->rounds;
     uint32_t refused = 0, alike = round->ticket ? mask & ~rli_bit(round->ticket->node) : mask;

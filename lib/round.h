@@ -6,6 +6,7 @@
 #ifndef RLI_ROUND_H
 #define RLI_ROUND_H
 
+#include "hot.h"
 #include "lock.h"
 #include "node.h"
 #include "ticket.h"
@@ -90,7 +91,7 @@ uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_instant deadl
 bool rli_round_refuses(const struct rli_round *round, uint32_t node, rli_instant now, struct rli_answer *ret);
 
 /* Its requests that wait for a connection are taken back. */
-void rli_round_withdraw(struct rli_round *round);
+RLI_COLD void rli_round_withdraw(struct rli_round *round);
 
 /* Finds out which nodes there is no quorum without although they are out of reach: those are tried more eagerly. */
 void rli_rounds_find_needed(struct rli_rounds *rounds, rli_instant now);

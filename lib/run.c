@@ -176,7 +176,7 @@ static void is_acquired(struct rli_op *op, int status, rli_instant now)
     record->took_ns = took;
 }
 
-static void is_extended(struct rli_op *op, int status, rli_instant now)
+RLI_COLD static void is_extended(struct rli_op *op, int status, rli_instant now)
 {
     enum rl_result result = rli_result_of(status, false);
 
@@ -284,7 +284,7 @@ void rli_op_abort(struct rli_op *op, rli_instant now)
     rli_op_finish(op, RL_CANCELED, now);
 }
 
-void rli_op_expire(struct rli_op *op, rli_instant now)
+RLI_HOT void rli_op_expire(struct rli_op *op, rli_instant now)
 {
     struct rli_engine *engine = op->engine;
 
@@ -307,7 +307,7 @@ void rli_op_expire(struct rli_op *op, rli_instant now)
 }
 
 /* It has that much more time, and so have the connections that it waits for: nobody was at work on them. */
-static void delay(struct rli_op *op, rli_span lag, rli_instant now)
+RLI_COLD static void delay(struct rli_op *op, rli_span lag, rli_instant now)
 {
     struct rli_engine *engine = op->engine;
 

@@ -3,6 +3,7 @@
 #ifndef RLI_RUN_H
 #define RLI_RUN_H
 
+#include "hot.h"
 #include "step.h"
 
 /* An operation on the lock, of which it takes a reference; NULL if out of memory. Set with_text, done and owner; then start it.
@@ -28,7 +29,7 @@ void rli_op_free(struct rli_op *op);                    /* after it has finished
 int rli_op_hand_over(struct rli_op *op, bool unwanted, rli_instant now);
 
 /* A call that ended before there was an operation: it is counted all the same. request: of an acquisition, else NULL. Returns its status. */
-int rli_op_not_begun(struct rli_engine *engine, enum rli_op_type type, const rl_request *request, int status);
+RLI_COLD int rli_op_not_begun(struct rli_engine *engine, enum rli_op_type type, const rl_request *request, int status);
 
 /* After a release: how long until the lock is free for certain; RLI_NEVER = not known. */
 rli_span rli_op_free_in(const struct rli_op *op, rli_instant now);

@@ -55,7 +55,7 @@ void rli_op_owe_release(struct rli_engine *engine, rl_lock *lock, rli_instant no
 
 /* Takes the failed attempt back: what was never sent is withdrawn, the rest released; `keep`: where our place is, it stays reserved for us.
  * Returns the nodes that could not be told. */
-static uint32_t clean(struct rli_op *op, uint32_t mask, bool keep, rli_instant now)
+RLI_COLD static uint32_t clean(struct rli_op *op, uint32_t mask, bool keep, rli_instant now)
 {
     struct rli_engine *engine = op->engine;
     struct rli_round *round;
@@ -99,7 +99,7 @@ void rli_op_note(struct rli_op *op, uint32_t node, const struct rli_answer *answ
 }
 
 /* What the nodes said to an attempt is kept until the next one has come to a verdict. */
-static void keep_results(struct rli_op *op)
+RLI_COLD static void keep_results(struct rli_op *op)
 {
     uint32_t nodes = op->engine->env->terms.nodes;
 
@@ -108,7 +108,7 @@ static void keep_results(struct rli_op *op)
 }
 
 /* The report is that of the attempt that gave the verdict (S11.8), not of one that the deadline has cut short. */
-static void restore_results(struct rli_op *op)
+RLI_COLD static void restore_results(struct rli_op *op)
 {
     uint32_t nodes = op->engine->env->terms.nodes;
 
@@ -140,7 +140,7 @@ static void ask_one_thing(const struct rli_op *op, enum rli_kind kind, enum rli_
 }
 
 /* What a check wants to know, but not to wait for: the answers come before those of its next step. */
-static void ask_aside(const struct rli_op *op, const struct rli_actions *a, uint32_t nodes, rli_instant now)
+RLI_COLD static void ask_aside(const struct rli_op *op, const struct rli_actions *a, uint32_t nodes, rli_instant now)
 {
     for (int question = RLI_ASK_REPLICATION; a->kind == RLI_INFO && question < RLI_QUESTIONS; question++)
         if (question == RLI_ASK_REPLICATION || op->with_text) /* the others are only for the report */
@@ -188,7 +188,7 @@ static uint32_t send(struct rli_op *op, const struct rli_actions *a, rli_instant
 }
 
 /* Confirmations, or the mint. Later grants may need a confirmation too: they join the same round. */
-static uint32_t send_fence(struct rli_op *op, const struct rli_actions *a, rli_instant now)
+RLI_COLD static uint32_t send_fence(struct rli_op *op, const struct rli_actions *a, rli_instant now)
 {
     struct rli_engine *engine = op->engine;
 
@@ -239,7 +239,7 @@ static void count_attempt(struct rli_op *op, rli_instant now)
 
 /* Whoever stood first in line for the lock has it, or gives up: the next one takes its place. Where it did not fail because of a holder, all try
  * by themselves, to see for themselves. Those who give up their places meanwhile are seen to here, too. */
-static void give_way(struct rli_op *op, int status, rli_instant now)
+RLI_COLD static void give_way(struct rli_op *op, int status, rli_instant now)
 {
     struct rli_crowds *crowds = &op->engine->crowds;
     bool alone;
@@ -368,7 +368,8 @@ static struct rli_answer reason(const struct rli_round *round, uint32_t node, rl
 }
 
 /* Nodes that would not take the request have voted by that; the report tells of all of them, whichever decides it. */
-static void feed_refused(struct rli_op *op, enum rli_event event, const struct rli_round *round, uint32_t refused, rli_instant now)
+RLI_COLD static void feed_refused(struct rli_op *op, enum rli_event event, const struct rli_round *round, uint32_t refused,
+                                  rli_instant now)
 {
     bool moved_on = op->finished || round_of(op, event) != round;
 
@@ -388,7 +389,7 @@ static void feed_refused(struct rli_op *op, enum rli_event event, const struct r
 }
 
 /* An attempt has failed, or who waits has looked again: the caller hears of it at most once a second, but of every change. */
-static void tell_of_waiting(struct rli_op *op, rli_instant now)
+RLI_COLD static void tell_of_waiting(struct rli_op *op, rli_instant now)
 {
     const struct rli_acquire *m = &op->machine.acquire;
 
@@ -401,7 +402,7 @@ static void tell_of_waiting(struct rli_op *op, rli_instant now)
     op->news.tell(op);
 }
 
-void rli_op_step(struct rli_op *op, struct rli_input *in, rli_instant now)
+RLI_HOT void rli_op_step(struct rli_op *op, struct rli_input *in, rli_instant now)
 {
     struct rli_engine *engine = op->engine;
     const struct rli_round *round, *cleaning, *fencing;

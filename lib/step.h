@@ -3,6 +3,7 @@
 #ifndef RLI_STEP_H
 #define RLI_STEP_H
 
+#include "hot.h"
 #include "op.h"
 
 void rli_op_step(struct rli_op *op, struct rli_input *in, rli_instant now);
@@ -13,6 +14,6 @@ void rli_op_note(struct rli_op *op, uint32_t node, const struct rli_answer *answ
 
 /* The lock is to be released on every node that may keep it, by and by: for when memory is short, or nobody waits. What still waits
  * to be sent about it will not be. */
-void rli_op_owe_release(struct rli_engine *engine, rl_lock *lock, rli_instant now);
+RLI_COLD void rli_op_owe_release(struct rli_engine *engine, rl_lock *lock, rli_instant now);
 
 #endif

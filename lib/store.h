@@ -4,6 +4,7 @@
 #ifndef RLI_STORE_H
 #define RLI_STORE_H
 
+#include "hot.h"
 #include "machine.h"
 
 struct rli_store {
@@ -14,6 +15,6 @@ struct rli_store {
     struct rli_ballot ballot;
 };
 
-void rli_store_step(struct rli_store *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
+RLI_COLD void rli_store_step(struct rli_store *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
 
 #endif

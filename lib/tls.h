@@ -5,6 +5,8 @@
 #ifndef RLI_TLS_H
 #define RLI_TLS_H
 
+#include "hot.h"
+
 #include "redlatch.h"
 
 #include <stdbool.h>
@@ -32,9 +34,9 @@ bool rli_tls_is_secure(const struct rli_tls *tls);
 
 /* What the socket is to get next: what is under way already, else as much of the plaintext as makes one record. The bytes are valid until
  * the next call. False: it has ended. */
-bool rli_tls_send(struct rli_tls *tls, const void *plain, size_t plain_size, const void **ret_bytes, size_t *ret_size);
+RLI_COLD bool rli_tls_send(struct rli_tls *tls, const void *plain, size_t plain_size, const void **ret_bytes, size_t *ret_size);
 /* So much of that was sent. Returns how much of the plaintext has thereby left as a whole. */
-size_t rli_tls_sent(struct rli_tls *tls, size_t size);
+RLI_COLD size_t rli_tls_sent(struct rli_tls *tls, size_t size);
 size_t rli_tls_unsent(const struct rli_tls *tls);
 
 /* No more plaintext will be sent: tells the peer. */

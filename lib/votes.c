@@ -20,7 +20,7 @@ static bool build(const struct rli_request *request, struct rli_command *ret)
     return rli_round_build(rli_round_of(request), request->node, request->whole_script, ret);
 }
 
-static void sent(struct rli_request *request, rli_instant now)
+RLI_HOT static void sent(struct rli_request *request, rli_instant now)
 {
     rli_round_sent(rli_round_of(request), request->node, now);
 }
@@ -57,7 +57,7 @@ static bool is_twin(const struct rli_op *op, uint32_t node, int outcome)
            ((vote == RL_NODE_YES || vote == RL_NODE_PENDING) && outcome == RL_NODE_ABSENT && op->machine.acquire.twins);
 }
 
-static void note_twin(struct rli_op *op, uint32_t node)
+RLI_COLD static void note_twin(struct rli_op *op, uint32_t node)
 {
     static const char words[] = "the same server as another of these URLs";
     struct rli_answer answer = rli_answer_lost(RL_NODE_ERROR, 0);
@@ -95,7 +95,7 @@ static void op_vote(struct rli_op *op, const struct rli_round *round, uint32_t n
 }
 
 /* A node has answered, or never will. values: of a renewal, what it said of each lock; or NULL. */
-static void vote(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now)
+RLI_HOT static void vote(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now)
 {
     struct rli_round *round = rli_round_of(request);
     uint32_t node = request->node;
@@ -155,7 +155,7 @@ static void learn_id(char *ret, size_t room, const char *text, const char *field
 }
 
 /* What a check finds out beside its votes. */
-static void learn(struct rli_node *node, const struct rli_round *round, const struct rli_reply *reply, rli_instant now)
+RLI_COLD static void learn(struct rli_node *node, const struct rli_round *round, const struct rli_reply *reply, rli_instant now)
 {
     enum rli_kind kind = round->kind;
     rli_instant sent = round->requests[node->index].sent;
@@ -178,8 +178,8 @@ static void learn(struct rli_node *node, const struct rli_round *round, const st
 }
 
 /* What the answer to a request for a place says of whether the node keeps a queue for us. */
-static void learn_of_queue(const struct rli_node *node, const struct rli_round *round, const struct rli_reply *reply,
-                           struct rli_answer *answer)
+RLI_COLD static void learn_of_queue(const struct rli_node *node, const struct rli_round *round, const struct rli_reply *reply,
+                                    struct rli_answer *answer)
 {
     if (answer->outcome == RL_NODE_HELD_BY_OTHER && !rli_ticket_is_on(round->ticket, rli_node_channel(node)))
         answer->outcome = RL_NODE_ERROR; /* SUBSCRIBE was refused: nobody could call us to this place */
@@ -238,7 +238,7 @@ static const int64_t *values_of(const struct rli_reply *reply, const struct rli_
 }
 
 /* What an extension is told by a node that may have forgotten the lock. True: the lock is being put back there, which is the vote. */
-static bool doubt(struct rli_request *request, struct rli_answer *answer)
+RLI_COLD static bool doubt(struct rli_request *request, struct rli_answer *answer)
 {
     struct rli_round *round = rli_round_of(request);
     rli_instant now;
@@ -254,7 +254,7 @@ static bool doubt(struct rli_request *request, struct rli_answer *answer)
     return false;
 }
 
-static void answered(struct rli_request *request, const struct rli_reply *reply, rli_instant now)
+RLI_HOT static void answered(struct rli_request *request, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_round *round = rli_round_of(request);
     struct rli_node *node = &round->rounds->nodes[request->node];
@@ -307,7 +307,7 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
 }
 
 /* The server's canary was read behind what it granted. If that is another one by now, it may have forgotten who held the lock. */
-static void proved(struct rli_request *request, bool good, rli_instant now)
+RLI_HOT static void proved(struct rli_request *request, bool good, rli_instant now)
 {
     struct rli_answer answer = rli_answer_lost(good ? RL_NODE_YES : RL_NODE_GRACE, 0);
     const struct rli_round *round = rli_round_of(request);

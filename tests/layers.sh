@@ -24,7 +24,7 @@ BEGIN {
     module["herald.c"] = "elect"
     module["async.c"] = module["callback_parts.h"] = "callback"
     # These have no .c: each is a module by itself, in the layer of the one named.
-    beside["instant"] = beside["probe"] = "port"
+    beside["instant"] = beside["hot"] = beside["probe"] = "port"
     beside["machine"] = "ballot"
     beside["op"] = "step"
     # A library of its own, so not in the list.

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: MIT */
+/* hot.h - tells the compiler the way of a lock that nobody else wants. Between two calls the kernel has had the processor, so each jump on that
+ * way leads to code that must be fetched anew: it should be a few straight pieces (bench/PROFILE.md). A wrong mark costs time and nothing else. */
+#ifndef RLI_HOT_H
+#define RLI_HOT_H
+
+/* One such piece: all that the function calls becomes part of it, but for functions with a mark of their own. */
+#define RLI_HOT __attribute__((hot, flatten, noinline))
+
+/* Where that way is left: for a fault, to wait, or for another kind of call. On the declaration that callers see. */
+#define RLI_COLD __attribute__((cold, noinline))
+
+#endif
