@@ -82,11 +82,12 @@ bool count_calls(struct nodes *nodes, const char *kind, struct calls *ret_calls)
     return works;
 }
 
-static void blocking_traced(const char *urls, bool no_wait, bool fence, long cycles)
+static void blocking_traced(const char *urls, bool no_wait, const char *kind, long cycles)
 {
     rl_options options;
     options_init(&options);
-    options.fence = fence ? RL_FENCE_QUORUM : RL_FENCE_NONE;
+    options.fence = strcmp(kind, CALLS_FENCE) ? RL_FENCE_NONE : RL_FENCE_QUORUM;
+    options.trust = strcmp(kind, CALLS_TRUST) ? RL_TRUST_ALL : RL_TRUST_AUTO;
     struct our_cycle ours = {client_or_die(urls, &options), OUR_NAME, no_wait ? RL_NO_WAIT : 0};
     for (long i = 0; i < cycles; i++)
         our_cycle(&ours);
@@ -144,6 +145,6 @@ void calls_traced(const char *kind_and_cycles, const char *urls)
         loop_traced(urls, outstanding, (int)(cycles / outstanding));
 #endif
     } else {
-        blocking_traced(urls, !wait, !strcmp(kind, CALLS_FENCE), cycles);
+        blocking_traced(urls, !wait, kind, cycles);
     }
 }

@@ -8,11 +8,12 @@
 
 #include "nodes.h"
 
-/* What a traced run does over and over; with "raw-" before it, what it is compared with (not for the fence): */
+/* What a traced run does over and over; with "raw-" before it, what it is compared with (not for fence and trust): */
 #define CALLS_RAW "raw-"
 #define CALLS_BLOCKING "blocking" /* acquire and release with its answer */
 #define CALLS_NO_WAIT "no-wait"   /* the release's answer is not waited for */
 #define CALLS_FENCE "fence"       /* blocking, with RL_FENCE_QUORUM */
+#define CALLS_TRUST "trust"       /* blocking, with RL_TRUST_AUTO */
 #define CALLS_LOOP "loop"         /* "loop256": so many outstanding on a libevent loop; a power of two up to 1,024 */
 
 struct calls {

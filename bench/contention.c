@@ -7,6 +7,7 @@
  */
 #include "bench.h"
 #include "raw.h"
+#include "relay.h"
 #include "watch.h"
 
 #include <pthread.h>
@@ -30,6 +31,7 @@ struct scene {
     int hold_ms;
     bool in_turn;
     int64_t reserve_ms; /* of the queue; 0 = the default */
+    const char *urls;   /* of a relay; NULL: the servers' own */
 };
 
 struct crowd {
@@ -110,7 +112,7 @@ static struct crowd *crowd_new(struct nodes *nodes, const struct scene *scene)
     pthread_mutex_init(&crowd->mutex, NULL);
     pthread_cond_init(&crowd->taken, NULL);
     for (int i = 0; i < scene->clients; i++)
-        crowd->clients[i] = client_or_die(nodes->urls, &options);
+        crowd->clients[i] = client_or_die(scene->urls ? scene->urls : nodes->urls, &options);
     for (int i = 0; i < scene->count; i++) {
         crowd->members[i] = (struct member){.crowd = crowd, .client = crowd->clients[i % scene->clients]};
         if (pthread_create(&crowd->members[i].thread, NULL, member_main, &crowd->members[i]))
@@ -210,8 +212,9 @@ static struct outcome contention_case(struct bench *bench, struct nodes *nodes, 
 {
     struct outcome outcome = {0};
     char label[96];
-    snprintf(label, sizeof label, "W=%d, %d client%s, hold %d ms%s%s", scene->count, scene->clients, scene->clients == 1 ? "" : "s",
-             scene->hold_ms, scene->in_turn ? ", in turn" : "", scene->reserve_ms ? ", long reservations" : "");
+    snprintf(label, sizeof label, "W=%d, %d client%s, hold %d ms%s%s%s", scene->count, scene->clients,
+             scene->clients == 1 ? "" : "s", scene->hold_ms, scene->in_turn ? ", in turn" : "",
+             scene->reserve_ms ? ", long reservations" : "", scene->urls ? ", far" : "");
     struct crowd *crowd = crowd_new(nodes, scene);
     sleep_ns(INT64_C(300000000));
     outcome.connections = (double)nodes_connections(nodes) / nodes->count / scene->clients;
@@ -226,9 +229,9 @@ static struct outcome contention_case(struct bench *bench, struct nodes *nodes, 
 }
 
 /* Returns the median of a published message in microseconds. */
-static double publish_hop(struct bench *bench, struct nodes *nodes)
+static double publish_hop(struct bench *bench, const struct address *address)
 {
-    raw_hop *hop = raw_hop_new(&nodes->at[0]);
+    raw_hop *hop = raw_hop_new(address);
     struct comparison comparison = {.scenario = "contention",
                                     .label = "a published message",
                                     .count = 1,
@@ -241,12 +244,13 @@ static double publish_hop(struct bench *bench, struct nodes *nodes)
     return us;
 }
 
-/* Whoever releases and asks again stands in turn. Two that do nothing else: the lock is held while the other asks. */
-static void hog(struct bench *bench, struct nodes *nodes)
+/* Whoever releases and asks again stands in turn. Two that do nothing else: the lock is held while the other asks. Returns their hand-offs a second. */
+static double hog(struct bench *bench, struct nodes *nodes)
 {
     struct outcome outcome = contention_case(bench, nodes, &(struct scene){.count = 2, .clients = 2, .hold_ms = HOLD_MS});
     report_goal(&bench->report, "P8", AT_LEAST, 0.98, 0.8, outcome.least,
                 "N=%d: turns beside one that takes again at once, of half", nodes->count);
+    return outcome.hand_offs;
 }
 
 /* Counts are gated, a little above the goal; not with several servers: on a busy machine a claim may come before the release has reached them
@@ -256,13 +260,10 @@ static void hand_offs(struct bench *bench, struct nodes *nodes)
     static const struct scene scenes[] = {
         {.count = 2, .clients = 2}, {.count = 256, .clients = 16}, {.count = 16, .clients = 16}, {.count = 256, .clients = 1}};
     bool alone = nodes->count == 1;
-    double two = 0, many = 0;
     for (size_t i = 0; i < (bench->quick ? 2 : sizeof scenes / sizeof *scenes); i++) {
         struct scene scene = scenes[i];
         scene.in_turn = true;
         struct outcome outcome = contention_case(bench, nodes, &scene);
-        two = scene.count == 2 ? outcome.hand_offs : two;
-        many = i == 1 ? outcome.hand_offs : many;
         report_goal(&bench->report, "P8", AT_MOST, alone ? 3.05 : 11.2, alone ? 3.3 : NO_GATE, outcome.commands,
                     "N=%d, %d waiters, %d clients: commands a hand-off", nodes->count, scene.count, scene.clients);
         report_goal(&bench->report, "P8", AT_MOST, 2, alone ? 2.2 : NO_GATE, outcome.messages,
@@ -270,8 +271,6 @@ static void hand_offs(struct bench *bench, struct nodes *nodes)
         report_goal(&bench->report, "P8", AT_MOST, 1, 1, outcome.connections,
                     "N=%d, %d waiters, %d clients: connections to a server", nodes->count, scene.count, scene.clients);
     }
-    report_goal(&bench->report, "P8", AT_LEAST, 0.95, NO_GATE, many / two, "N=%d, 256 waiters: hand-offs/s, by those of 2",
-                nodes->count);
 }
 
 /* Where a lock may be given for all of its ttl, the next holder does not have to claim it. */
@@ -285,13 +284,32 @@ static void given_away(struct bench *bench, struct nodes *nodes)
     }
 }
 
-static void with_work(struct bench *bench, struct nodes *nodes, double hop_us)
+static void with_work(struct bench *bench, struct nodes *nodes, double of_two)
 {
     struct outcome outcome = contention_case(bench, nodes, &(struct scene){.count = 16, .clients = 16, .hold_ms = HOLD_MS});
     report_goal(&bench->report, "P8", AT_LEAST, nodes->count == 1 ? 0.92 : 0.88, NO_GATE, outcome.taken * HOLD_MS / 1000,
                 "N=%d, 16 clients, 5 ms hold: share of ideal", nodes->count);
-    report_goal(&bench->report, "P8", AT_MOST, 2, NO_GATE, outcome.gap_us / hop_us,
-                "N=%d, 16 clients, 5 ms hold: p50 hand-off, by a message", nodes->count);
+    if (bench->quick)
+        return;
+    outcome = contention_case(bench, nodes, &(struct scene){.count = 256, .clients = 16, .hold_ms = HOLD_MS});
+    report_goal(&bench->report, "P8", AT_LEAST, 0.95, NO_GATE, outcome.hand_offs / of_two,
+                "N=%d, 256 waiters, 5 ms hold: hand-offs/s, by those of 2", nodes->count);
+}
+
+/* From the call of a release until the next one holds, where the network is most of that. To one place: the rest is the work of scripts. */
+static void round_trips(struct bench *bench, struct nodes *nodes)
+{
+    struct relay relay;
+    relay_start(&relay, nodes->at, 1, 5000);
+    double hop_us = publish_hop(bench, &relay.at[0]);
+    for (int trips = 2; trips >= 1; trips--) {
+        struct scene scene = {
+            .count = 4, .clients = 4, .hold_ms = HOLD_MS, .reserve_ms = trips == 1 ? 20000 : 0, .urls = relay.urls};
+        double measured = contention_case(bench, nodes, &scene).gap_us / hop_us;
+        report_goal(&bench->report, "P8", AT_MOST, trips, NO_GATE, (double)(long)(measured * 10 + 0.5) / 10,
+                    "N=1, 5 ms away: round trips a hand-off%s", trips == 1 ? ", ttl within the reservation" : "");
+    }
+    relay_stop(&relay);
 }
 
 /* What a lock that nobody else wants costs more where releases have a look at its queue. */
@@ -324,13 +342,13 @@ static void contention_on(struct bench *bench, int nodes_count)
     struct nodes nodes;
     if (!bench_open(bench, "contention", &nodes, nodes_count, OVER_TCP))
         return;
-    double hop_us = publish_hop(bench, &nodes);
+    if (nodes_count == 1 && !bench->quick)
+        round_trips(bench, &nodes);
     uncontended(bench, &nodes);
     hand_offs(bench, &nodes);
     if (nodes_count == 1)
         given_away(bench, &nodes);
-    hog(bench, &nodes);
-    with_work(bench, &nodes, hop_us);
+    with_work(bench, &nodes, hog(bench, &nodes));
     nodes_close(&nodes);
 }
 

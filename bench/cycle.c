@@ -19,13 +19,13 @@ static void judge_cycle(struct bench *bench, const struct comparison *comparison
     report_ratio(report, comparison, "ours, no wait / raw, no wait", time_ratio(comparison, OURS_NO_WAIT, RAW_NO_WAIT));
     report_ratio(report, comparison, "ours, no wait / raw", no_wait);
     if (count == 1 && transport == OVER_TCP) {
-        report_goal(report, "P1", AT_MOST, 1.06, 1.18, ratio.median, "cycle on one server: ratio to raw hiredis");
-        report_goal(report, "P2", AT_MOST, 0.78, NO_GATE, no_wait.median,
+        report_goal(report, "P1", AT_MOST, 1.03, 1.10, ratio.median, "cycle on one server: ratio to raw hiredis");
+        report_goal(report, "P2", AT_MOST, 0.76, NO_GATE, no_wait.median,
                     "release not waited for: ratio to raw hiredis that waits");
     } else if (count == 1) {
-        report_goal(report, "P2", AT_MOST, 0.95, NO_GATE, ratio.median, "cycle over a unix socket: ratio to raw hiredis there");
+        report_goal(report, "P2", AT_MOST, 0.90, NO_GATE, ratio.median, "cycle over a unix socket: ratio to raw hiredis there");
     } else if (count == 5 && transport == OVER_TCP) {
-        report_goal(report, "P4", AT_MOST, 1.10, 1.15, ratio.median, "cycle on five servers: ratio to majority-parallel by hand");
+        report_goal(report, "P4", AT_MOST, 1.03, 1.12, ratio.median, "cycle on five servers: ratio to majority-parallel by hand");
     }
 }
 
@@ -35,8 +35,8 @@ static void count_system_calls(struct bench *bench, struct nodes *nodes, struct 
     static const struct {
         int nodes;
         const char *id;
-        double limit;
-    } limits[] = {{1, "P1", 6}, {3, "P4", 16}, {5, "P4", 26}};
+        double goal, limit;
+    } limits[] = {{1, "P1", 4, 6}, {3, "P4", 14, 16}, {5, "P4", 22, 26}};
     struct calls calls;
     if (count_calls(nodes, CALLS_RAW CALLS_BLOCKING, &calls))
         raw->calls = calls.calls;
@@ -49,7 +49,7 @@ static void count_system_calls(struct bench *bench, struct nodes *nodes, struct 
         if (limits[i].nodes != nodes->count)
             continue;
         /* To one place: random numbers are drawn in blocks, which is a call in a hundred cycles. */
-        report_goal(&bench->report, limits[i].id, AT_MOST, limits[i].limit, limits[i].limit,
+        report_goal(&bench->report, limits[i].id, AT_MOST, limits[i].goal, limits[i].limit,
                     (double)(long)(calls.calls * 10 + 0.5) / 10, "system calls a cycle, %d server%s", nodes->count,
                     nodes->count == 1 ? "" : "s");
         report_goal(&bench->report, limits[i].id, AT_MOST, 1, 1, calls.connections, "connections to a server, of %d", nodes->count);
@@ -169,8 +169,10 @@ static void judge_far(struct bench *bench, const struct comparison *comparison)
     report_ratio(report, comparison, "ours, N=5 / raw, N=5", time_ratio(comparison, OURS_5, RAW_5));
     report_ratio(report, comparison, "ours, N=9 / ours, N=1", nine);
     report_ratio(report, comparison, "ours, N=9 / raw, N=9", time_ratio(comparison, OURS_9, RAW_9));
-    report_goal(report, "P4", AT_MOST, 2.15, NO_GATE, trips.median, "1 ms away: round trips a cycle on five servers");
-    report_goal(report, "P4", AT_MOST, 1.15, NO_GATE, nine.median, "1 ms away: cycle on nine servers, ratio to one");
+    report_goal(report, "P4", AT_MOST, 1.02, NO_GATE, time_ratio(comparison, OURS_5, RAW_5).median,
+                "1 ms away: five servers, ratio to majority-parallel by hand");
+    report_goal(report, "P4", AT_MOST, 1.02, NO_GATE, time_ratio(comparison, OURS_9, RAW_9).median,
+                "1 ms away: nine servers, ratio to majority-parallel by hand");
 }
 
 /* Servers and relay are on any core: they are other machines. The servers are always own ones: few people have nine. */

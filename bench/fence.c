@@ -39,7 +39,7 @@ static void one_server(struct bench *bench)
     struct spread ratio = time_ratio(&comparison, 1, 0);
     report_ratio(&bench->report, &comparison, "ours, fenced / raw, the same scripts", ratio);
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", time_ratio(&comparison, 1, 2));
-    report_goal(&bench->report, "P3", AT_MOST, 1.06, 1.22, ratio.median,
+    report_goal(&bench->report, "P3", AT_MOST, 1.03, 1.14, ratio.median,
                 "fenced cycle on one server: ratio to raw hiredis, same scripts");
     comparison_free(&comparison);
     raw_blocking_free(raw);
@@ -88,7 +88,7 @@ static void five_servers(struct bench *bench)
     report_comparison(&bench->report, &comparison);
     struct spread ratio = time_ratio(&comparison, 1, 2);
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", ratio);
-    report_goal(&bench->report, "P3", AT_MOST, 1.08, NO_GATE, ratio.median, "1 ms away: quorum fence on five, ratio to no fence");
+    report_goal(&bench->report, "P3", AT_MOST, 1.04, NO_GATE, ratio.median, "1 ms away: quorum fence on five, ratio to no fence");
     comparison_free(&comparison);
     count_scripts(bench, &nodes);
     raw_majority_free(raw);

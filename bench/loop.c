@@ -74,10 +74,12 @@ static long our_step(void *arg)
     return ours->cycles;
 }
 
-static void ours_init(struct ours *ours, const char *urls, int outstanding, int rounds)
+static void ours_init(struct ours *ours, const char *urls, const rl_options *wanted, int outstanding, int rounds)
 {
     rl_options options;
     options_init(&options);
+    if (wanted)
+        options = *wanted;
     options.node_timeout_ms = 10000; /* with thousands outstanding on a busy machine */
     *ours = (struct ours){.base = event_base_new(), .outstanding = outstanding, .cycles = (long)outstanding * rounds};
     ours->slots = zalloc((size_t)outstanding * sizeof *ours->slots);
@@ -99,7 +101,7 @@ static void ours_free(struct ours *ours)
 void loop_traced(const char *urls, int outstanding, int rounds)
 {
     struct ours ours;
-    ours_init(&ours, urls, outstanding, rounds);
+    ours_init(&ours, urls, NULL, outstanding, rounds);
     our_step(&ours);
     ours_free(&ours);
     samples_free(&ours.latencies);
@@ -110,16 +112,14 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
     struct report *report = &bench->report;
     struct spread rate = rate_ratio(comparison, 1, 0);
     report_ratio(report, comparison, "throughput, ours / raw", rate);
-    if (outstanding == 256)
-        report_goal(report, "P6", AT_LEAST, 0.90, count == 1 ? 0.85 : NO_GATE, rate.median,
-                    "256 outstanding, %d server%s: throughput, by epoll by hand", count, count == 1 ? "" : "s");
-    if (outstanding == 1024 && count == 1)
-        report_goal(report, "P6", AT_LEAST, 0.90, 0.85, rate.median, "1024 outstanding, 1 server: throughput, by epoll by hand");
+    if (outstanding == 256 || outstanding == 1024)
+        report_goal(report, "P6", AT_LEAST, 0.97, count == 1 ? 0.90 : NO_GATE, rate.median,
+                    "%d outstanding, %d server%s: throughput, by epoll by hand", outstanding, count, count == 1 ? "" : "s");
     if (outstanding > 1)
         return;
     struct spread blocking = time_ratio(comparison, 1, 2);
     report_ratio(report, comparison, "time, ours / ours, blocking", blocking);
-    report_goal(report, "P6", AT_MOST, 1.15, NO_GATE, blocking.median, "1 outstanding, %d server%s: time, by the blocking cycle",
+    report_goal(report, "P6", AT_MOST, 1.08, NO_GATE, blocking.median, "1 outstanding, %d server%s: time, by the blocking cycle",
                 count, count == 1 ? "" : "s");
 }
 
@@ -136,7 +136,7 @@ static void loop_case(struct bench *bench, struct nodes *nodes, int outstanding)
     struct samples raw_latencies = {0};
     struct our_cycle blocking = {client_or_die(nodes->urls, NULL), "loop-block", 0};
     raw_loop *raw = raw_loop_new(nodes->at, nodes->count, outstanding, rounds, &raw_latencies);
-    ours_init(&ours, nodes->urls, outstanding, rounds);
+    ours_init(&ours, nodes->urls, NULL, outstanding, rounds);
     struct comparison comparison = {
         .scenario = "loop",
         .count = outstanding == 1 ? 3 : 2,
@@ -159,6 +159,42 @@ static void loop_case(struct bench *bench, struct nodes *nodes, int outstanding)
     rl_client_free(blocking.client);
 }
 
+/* The throughput with these options, by that without. */
+static double throughput_with(struct bench *bench, struct nodes *nodes, const char *name, const rl_options *options,
+                              int outstanding)
+{
+    struct ours with, without;
+    ours_init(&with, nodes->urls, options, outstanding, 4);
+    ours_init(&without, nodes->urls, NULL, outstanding, 4);
+    struct comparison comparison = {
+        .scenario = "loop",
+        .count = 2,
+        .variants = {{.name = name, .step = our_step, .arg = &with, .latencies = &with.latencies},
+                     {.name = "without", .step = our_step, .arg = &without, .latencies = &without.latencies}}};
+    snprintf(comparison.label, sizeof comparison.label, "K=%d, N=1, %s", outstanding, name);
+    measure(&comparison, &bench->effort);
+    report_comparison(&bench->report, &comparison);
+    struct spread rate = rate_ratio(&comparison, 0, 1);
+    report_ratio(&bench->report, &comparison, "throughput, with / without", rate);
+    comparison_free(&comparison);
+    ours_free(&with);
+    ours_free(&without);
+    return rate.median;
+}
+
+static void features(struct bench *bench, struct nodes *nodes)
+{
+    rl_options options;
+    options_init(&options);
+    options.trust = RL_TRUST_AUTO;
+    report_goal(&bench->report, "P16", AT_LEAST, 1, 0.93, throughput_with(bench, nodes, "trust auto", &options, 128),
+                "128 outstanding: throughput with trust auto, by that without");
+    options_init(&options);
+    options.fence = RL_FENCE_QUORUM;
+    report_goal(&bench->report, "P3", AT_LEAST, 0.80, NO_GATE, throughput_with(bench, nodes, "fenced", &options, 256),
+                "256 outstanding: fenced throughput, by that without");
+}
+
 void scenario_loop(struct bench *bench)
 {
     static const int outstanding[] = {1, 16, 64, 256, 1024, 4096};
@@ -171,6 +207,8 @@ void scenario_loop(struct bench *bench)
             if (few || !bench->quick)
                 loop_case(bench, &nodes, outstanding[i]);
         }
+        if (count == 1)
+            features(bench, &nodes);
         nodes_close(&nodes);
     }
 }

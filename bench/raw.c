@@ -150,6 +150,23 @@ long raw_blocking_cycle(void *arg)
     return 1;
 }
 
+long raw_blocking_cycle_with_canary(void *arg)
+{
+    static const char behind[] = "*1\r\n$4\r\nTIME\r\n*2\r\n$3\r\nGET\r\n$17\r\nrl:redlatch-trust\r\n";
+    static const int types[] = {REDIS_REPLY_STATUS, REDIS_REPLY_ARRAY, REDIS_REPLY_STRING};
+    raw_blocking *raw = arg;
+    redisAppendCommandArgv(raw->context, raw->acquire.argc, raw->acquire.argv, raw->acquire.lengths);
+    redisAppendFormattedCommand(raw->context, behind, sizeof behind - 1);
+    for (int i = 0; i < 3; i++) {
+        void *reply;
+        if (redisGetReply(raw->context, &reply) != REDIS_OK || ((redisReply *)reply)->type != types[i])
+            die("raw client: no lock, time or canary");
+        freeReplyObject(reply);
+    }
+    blocking_call(raw->context, &raw->release, is_one);
+    return 1;
+}
+
 long raw_blocking_ping(void *arg)
 {
     raw_blocking *raw = arg;

@@ -20,6 +20,7 @@ raw_blocking *raw_blocking_new(const struct address *address, const char *key);
 raw_blocking *raw_blocking_new_fenced(const struct address *address);
 void raw_blocking_free(raw_blocking *raw);
 long raw_blocking_cycle(void *raw);
+long raw_blocking_cycle_with_canary(void *raw); /* TIME and GET behind the SET, in its write */
 long raw_blocking_ping(void *raw);
 
 /* The same over TLS, by OpenSSL on the socket. `plain` is the port of the same server without: the script is loaded there. */

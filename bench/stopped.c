@@ -159,7 +159,8 @@ static void judge_late(struct bench *bench, struct comparison *comparison, int c
     report_ratio(report, comparison, "ours, one late / ours, all healthy", ratio);
     report_ratio(report, comparison, "raw, one late / raw, all healthy", time_ratio(comparison, RAW_LATE, RAW_HEALTHY));
     report_ratio(report, comparison, "ours, one late / raw, one late", time_ratio(comparison, OURS_LATE, RAW_LATE));
-    report_goal(report, "P5", AT_MOST, 1.05, NO_GATE, ratio.median, "one of %d 4 ms late: p50, by healthy", count);
+    report_goal(report, "P5", AT_MOST, 1.05, NO_GATE, time_ratio(comparison, OURS_LATE, RAW_LATE).median,
+                "one of %d 4 ms late: p50, by majority-parallel by hand", count);
     report_goal(report, "P5", AT_MOST, 5, NODE_TIMEOUT_MS - 1, tail, "one of %d 4 ms late: p99.9 in ms", count);
     report_goal(report, "P5", AT_MOST, 0, 0, (double)failed, "one of %d 4 ms late: failed cycles", count);
 }

@@ -3,32 +3,64 @@
  * write. */
 #include "bench.h"
 #include "calls.h"
+#include "raw.h"
 
-enum { ON, OFF };
+enum { ON, OFF, DEFAULTS, RAW_ON, RAW_OFF, VARIANTS };
+
+static void judge(struct report *report, const struct comparison *comparison, int count)
+{
+    struct spread ratio = time_ratio(comparison, ON, OFF), defaults = time_ratio(comparison, DEFAULTS, OFF);
+    report_ratio(report, comparison, "auto / all", ratio);
+    report_ratio(report, comparison, "auto and queue / neither", defaults);
+    if (count == 1)
+        report_ratio(report, comparison, "raw, with TIME and GET / without", time_ratio(comparison, RAW_ON, RAW_OFF));
+    report_goal(report, "P16", AT_MOST, count == 1 ? 1.015 : 1.02, 1.08, ratio.median, "N=%d: trust auto / all", count);
+    report_goal(report, "P16", AT_MOST, 1.04, 1.11, defaults.median, "N=%d: the defaults, trust and queue / neither", count);
+}
+
+/* A round trip more would be two calls more. */
+static void count_system_calls(struct report *report, struct nodes *nodes)
+{
+    struct calls on, off;
+    if (count_calls(nodes, CALLS_TRUST, &on) && count_calls(nodes, CALLS_BLOCKING, &off))
+        report_goal(report, "P16", AT_MOST, 0, 0.5, (double)(long)((on.calls - off.calls) * 10 + 0.5) / 10,
+                    "N=1: system calls that trust adds to a cycle");
+    else
+        report_skip(report, "system calls", "strace is not installed or not permitted");
+}
 
 static void trust_case(struct bench *bench, int count)
 {
+    struct our_cycle ours[] = {[ON] = {.name = "bench-on"}, [OFF] = {.name = "bench-of"}, [DEFAULTS] = {.name = "bench-df"}};
     struct nodes nodes;
     rl_options options;
     if (!bench_open(bench, "trust", &nodes, count, OVER_TCP))
         return;
-    options_init(&options);
-    struct our_cycle off = {client_or_die(nodes.urls, &options), "bench-of", 0}, on = {NULL, "bench-on", 0};
-    options.trust = RL_TRUST_AUTO;
-    on.client = client_or_die(nodes.urls, &options);
-    struct comparison comparison = {.scenario = "trust",
-                                    .count = 2,
-                                    .variants = {[ON] = {.name = "trust auto", .step = our_cycle, .arg = &on},
-                                                 [OFF] = {.name = "trust all", .step = our_cycle, .arg = &off}}};
+    for (int i = ON; i <= DEFAULTS; i++) {
+        options_init(&options);
+        options.trust = i == OFF ? RL_TRUST_ALL : RL_TRUST_AUTO;
+        options.queue = i == DEFAULTS ? RL_QUEUE_ON : RL_QUEUE_OFF;
+        ours[i].client = client_or_die(nodes.urls, &options);
+    }
+    raw_blocking *raw = raw_blocking_new(nodes.at, RAW_KEY);
+    struct comparison comparison = {
+        .scenario = "trust",
+        .count = count == 1 ? VARIANTS : RAW_ON,
+        .variants = {[ON] = {.name = "trust auto", .step = our_cycle, .arg = &ours[ON]},
+                     [OFF] = {.name = "trust all", .step = our_cycle, .arg = &ours[OFF]},
+                     [DEFAULTS] = {.name = "trust auto, and the queue", .step = our_cycle, .arg = &ours[DEFAULTS]},
+                     [RAW_ON] = {.name = "raw, with TIME and GET", .step = raw_blocking_cycle_with_canary, .arg = raw},
+                     [RAW_OFF] = {.name = "raw", .step = raw_blocking_cycle, .arg = raw}}};
     snprintf(comparison.label, sizeof comparison.label, "N=%d", count);
     measure(&comparison, &bench->effort);
     report_comparison(&bench->report, &comparison);
-    struct spread ratio = time_ratio(&comparison, ON, OFF);
-    report_ratio(&bench->report, &comparison, "auto / all", ratio);
-    report_goal(&bench->report, "P16", AT_MOST, count == 1 ? 1.015 : 1.02, 1.10, ratio.median, "N=%d: trust auto / all", count);
+    judge(&bench->report, &comparison, count);
+    if (count == 1)
+        count_system_calls(&bench->report, &nodes);
     comparison_free(&comparison);
-    rl_client_free(on.client);
-    rl_client_free(off.client);
+    raw_blocking_free(raw);
+    for (int i = ON; i <= DEFAULTS; i++)
+        rl_client_free(ours[i].client);
     nodes_close(&nodes);
 }
 
