@@ -158,11 +158,64 @@ static void clients_come_to_agree(void **state)
     rl_client_free(clients[1]);
 }
 
+/* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
+
+/* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
+static void tokens_rise_through_a_grace_period(void **state)
+{
+    rl_request request = {.size = sizeof request, .name = "job", .name_len = 3, .ttl_ms = 20 * LONG, .wait_ms = SOON};
+    rl_client *client = trusting(p.urls, RL_TRUST_AUTO);
+    rl_lock *lock;
+    (void)state;
+    warm_up(client);
+    for (request.fence = RL_FENCE_QUORUM; request.fence <= RL_FENCE_NODE; request.fence++) {
+        int64_t last = 0;
+        for (int i = 0; i < 3; i++) {
+            ts_equal(rl_acquire_with(client, &request, NULL, &lock), RL_OK);
+            ts_check(rl_lock_fence(lock) > last, "the token fell");
+            last = rl_lock_fence(lock);
+            ts_equal(rl_release(lock), RL_OK);
+            ts_command(P1, "FLUSHALL");
+        }
+    }
+    rl_client_free(client);
+}
+
+/* Places and a reservation come back, of waiters who are long gone. The holder puts its lock back over that (D5), and nobody is given it. */
+static void a_queue_comes_back_with_a_snapshot(void **state)
+{
+    ts_server *server = ts_server_start(NULL);
+    rl_client *holder = trusting(ts_server_url(server), RL_TRUST_AUTO), *other = trusting(ts_server_url(server), RL_TRUST_AUTO);
+    (void)state;
+    warm_up(holder);
+    ts_set_px(server, "rl:job", "~1 rl:redlatch-wake:0", 20 * LONG);
+    ts_command(server, "ZADD {rl:job}:queue 2 %s 3 %s", "2 rl:redlatch-wake:0\n60000", "3 rl:redlatch-wake:0\n60000+ token");
+    ts_command(server, "SAVE");
+    ts_command(server, "DEL rl:job {rl:job}:queue");
+    rl_lock *lock = taken(holder, "job", LONG);
+    ts_server_kill(server);
+    ts_server_restart(server);
+    ts_equal(refused(other, "job", LONG, 50, NULL), RL_BUSY);
+    ts_equal(ts_command_int(server, "ZCARD {rl:job}:queue"), 2);
+    ts_equal(rl_extend(lock, LONG, NULL), RL_OK);
+    ts_check(ts_holds(server, "rl:job", rl_lock_token(lock)), "it was not put back");
+    ts_equal(rl_release(lock), RL_OK);
+    ts_equal(ts_dbsize(server), 1); /* the canary */
+    rl_client_free(holder);
+    rl_client_free(other);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(scripts_of_the_queue_read_it), REAL_TEST(scripts_tell_of_a_loss), REAL_TEST(where_scripts_cannot_read_it),
-        REAL_TEST(where_it_is_withheld),         REAL_TEST(it_is_read_by_default),  REAL_TEST(clients_come_to_agree),
+        REAL_TEST(scripts_of_the_queue_read_it),
+        REAL_TEST(scripts_tell_of_a_loss),
+        REAL_TEST(where_scripts_cannot_read_it),
+        REAL_TEST(where_it_is_withheld),
+        REAL_TEST(it_is_read_by_default),
+        REAL_TEST(clients_come_to_agree),
+        REAL_TEST(tokens_rise_through_a_grace_period),
+        REAL_TEST(a_queue_comes_back_with_a_snapshot),
     };
     return REAL_RUN("canary", tests);
 }

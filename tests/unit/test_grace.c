@@ -413,6 +413,52 @@ static void a_clock_that_is_not_told_grants_nothing(void **state)
     end();
 }
 
+/* ---- What scripts tell, and other clients write ---------------------------------------------------------------------------------------------- */
+
+/* D2, D3: with the canary that the client knows, and a clock that is so much ahead of where it should be. */
+static bool proves(rli_instant asked, rli_span ahead)
+{
+    const struct rli_trusted *trust = &node_of(0)->trust;
+    struct rli_proof proof = {fake.now + trust->skew.low + ahead, trust->canary.text, trust->canary.length};
+
+    return rli_node_proves(node_of(0), &proof, asked, TTL * MS);
+}
+
+static void a_script_tells_of_a_step(void **state)
+{
+    (void)state;
+    begin_known(1);
+    assert_true(proves(fake.now, 0));
+    assert_false(proves(fake.now, TTL * MS));
+    end();
+}
+
+/* model/handover.pml has how two would come to hold it. */
+static void a_gift_of_the_grace_period_never_counts(void **state)
+{
+    (void)state;
+    begin_known(1);
+    lose_keys(&net.servers[0]);
+    expect_after_grace("a", GRACE);
+    assert_true(proves(fake.now, 0));
+    assert_false(proves(fake.now - 2 * SOON * MS, 0));
+    end();
+}
+
+/* Another client knows a later id of the server than this connection does. */
+static void the_canary_of_another_run_is_not_replaced_at_once(void **state)
+{
+    static const char canary[] = "v1:0123456789abcdef:run-9:0";
+    (void)state;
+    begin_known(1);
+    put_key(&net.servers[0], "redlatch-trust", canary, sizeof canary - 1, 1000000 * MS);
+    assert_int_equal(try_now("a"), RL_BUSY);
+    expect_log(0, "SET a#2 OK, CANARY, RELEASE a#2 1");
+    assert_int_equal(node_of(0)->state, RLI_NODE_OFF);
+    expect_after_grace("a", GRACE); /* here it was wrong, as the next connection finds */
+    end();
+}
+
 /* ---- The operator ------------------------------------------------------------------------------------------------------------------------- */
 
 static void somebody_vouches(void **state)
@@ -478,6 +524,9 @@ int main(void)
         cmocka_unit_test(a_forgotten_lock_is_released),
         cmocka_unit_test(a_step_is_a_loss),
         cmocka_unit_test(a_clock_that_is_not_told_grants_nothing),
+        cmocka_unit_test(a_script_tells_of_a_step),
+        cmocka_unit_test(a_gift_of_the_grace_period_never_counts),
+        cmocka_unit_test(the_canary_of_another_run_is_not_replaced_at_once),
         cmocka_unit_test(somebody_vouches),
         cmocka_unit_test(somebody_else_vouches),
         cmocka_unit_test(the_canary_is_denied),
