@@ -31,7 +31,7 @@ for arg in "$@"; do
         fi
         ;;
     static)
-        if nm -g --defined-only "$arg" | awk 'NF == 3 { print $3 }' | grep -vE '^rli?_'; then
+        if nm -g --defined-only "$arg" | awk 'NF == 3 { print $3 }' | grep -vE '^rli?_|^_\.stapsdt\.base$'; then # all probes of a program share that one
             echo "global in $arg without the prefix rl_ or rli_"
             failed=1
         fi
