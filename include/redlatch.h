@@ -118,11 +118,11 @@ enum rl_queue {
 
 /* What to think of a server that may have lost its data. It would grant locks again that are held. */
 enum rl_trust {
-    RL_TRUST_DEFAULT = 0, /* RL_TRUST_ALL */
+    RL_TRUST_DEFAULT = 0, /* RL_TRUST_AUTO */
     RL_TRUST_ALL = 1,     /* no server ever loses data (or it is restarted only when no lock is held) */
-    RL_TRUST_AUTO =
-        2, /* a server that lost its data grants no new lock until all that it may have forgotten have ended; but if none of
-                             the servers knows anything, they are new */
+    /* A server that was restarted or lost its data grants no new lock until all that it may have forgotten have ended: its grace period. But if
+     * none of the servers knows anything, they are new. */
+    RL_TRUST_AUTO = 2,
     RL_TRUST_STRICT = 3 /* the same, and new servers wait, too */
 };
 
@@ -159,8 +159,8 @@ typedef struct rl_options {
     const rl_tls *tls; /* NULL; for rediss:// URLs. Its files are read by the call that makes the client. Since 0.2 */
     uint32_t trust;    /* enum rl_trust; all clients of a lock alike. Since 0.2 */
     uint32_t proxy;    /* 1 = the URLs lead to a proxy like twemproxy, which ends the connection at commands without a key: none is
-                          sent but AUTH and SELECT. So waiters poll, and rl_client_check learns nothing of the servers. Not with
-                          RL_TRUST_AUTO or _STRICT. Since 0.2 */
+                          sent but AUTH and SELECT. So waiters poll, and rl_client_check learns nothing of the servers. Trust sees
+                          a server that is empty, but no older snapshot and no step of a clock. Since 0.2 */
     int64_t
         max_ttl_ms; /* 0: no client asks for a longer ttl of a lock than this one; else the longest that any asks for, lock_delay_ms
                            included: so long is a server's grace period, and longer requests are refused. Since 0.2 */
@@ -210,7 +210,9 @@ typedef struct rl_request {
     uint32_t fail_fast; /* 1 = wait only for other holders: RL_E_NO_QUORUM and RL_E_TOO_SLOW end the call at once; 0 (default) */
     uint32_t fence;     /* enum rl_fence; RL_FENCE_DEFAULT (default) = as the options say */
     /* Holding it for longer than one lease: see below. All 0 by default. */
-    uint32_t renew; /* 1 = renewed, each time for the ttl last asked for, until it is released, freed or lost */
+    /* 1 = renewed, each time for the ttl last asked for, until it is released, freed or lost. After a wait, with one server and no fence, the first
+     * lease may be as short as half of reserve_ms; never shorter than min_validity_ms. */
+    uint32_t renew;
     uint32_t queue; /* enum rl_queue; RL_QUEUE_DEFAULT (default) = as the options say. Since 0.2 */
     /* With renew: the lock is renewed for at most this long after it was taken; at least ttl_ms, or 0 = no limit. Then it is lost, with
      * RL_LOST_HOLD_CAP. */
@@ -440,7 +442,7 @@ RL_API RL_CHECK int rl_acquire(rl_client *client, const char *name, int64_t ttl_
 /* Takes a lock: SET key token NX PX ttl on all nodes at once (Redlock; the token is 128 random bits, new for each attempt).
  * You hold it as soon as a quorum has granted it and enough of the lease is left. A failed attempt is undone on every node that may have
  * granted it. Then, while there is time, it is tried again after a random pause. If a connection turns out to be dead, the attempt is
- * repeated at once, also with wait_ms 0; so a server's restart makes no call fail.
+ * repeated at once, also with wait_ms 0; so a server's restart is no failure. During its grace period (enum rl_trust) it counts as held by another.
  * The call returns when a quorum has granted the lock. Nodes that are still being connected get it during later calls on the client, or at
  * once if the client has a thread because it renews locks.
  *

@@ -16,9 +16,10 @@ ROOT = Path(__file__).resolve().parents[2]
 # What is a property and no measurement; the sources are in README.md beside this file. Consistency, then whether there is a fencing token.
 ONE = "one server's memory; forgotten with it unless it persists"
 MAJORITY = "majority of independent servers, leases by their clocks"
+GRACE = "one server's memory; after a loss it grants nothing for one ttl"
 PROPERTIES = {
-    "redlatch": (ONE, "no"),
-    "redlatch-fence": (ONE, "yes"),
+    "redlatch": (GRACE, "no"),
+    "redlatch-fence": (GRACE, "yes"),
     "redlock": (ONE, "no"),
     "redlock4": (ONE, "no"),
     "redis-py": (ONE, "no"),
