@@ -4,7 +4,8 @@
 #ifndef RLI_HOT_H
 #define RLI_HOT_H
 
-/* One such piece: all that the function calls becomes part of it, but for functions with a mark of their own. */
+/* One such piece: all that the function calls becomes part of it, but for functions with a mark of their own. A function with a large
+ * buffer is a piece by itself, or its callers would keep that on the stack. */
 #define RLI_HOT __attribute__((hot, flatten, noinline))
 
 /* Where that way is left: for a fault, to wait, or for another kind of call. On the declaration that callers see. */

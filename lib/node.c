@@ -53,8 +53,8 @@ void rli_node_note_failure(struct rli_node *node, int outcome, int sys_errno, co
 
 enum outcome { WRITTEN, NO_MEMORY, NOT_WANTED };
 
-static enum outcome write_request(struct rli_node *node, struct rli_request *request, const char *bytes, size_t size,
-                                  rli_instant now)
+RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_request *request, const char *bytes, size_t size,
+                                          rli_instant now)
 {
     struct rli_command command;
 

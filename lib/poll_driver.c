@@ -157,7 +157,7 @@ static bool lend(struct rli_poll *poll)
 }
 
 /* Waits by reading. The mutex is free meanwhile: others may send on the connection, or give it up. */
-static rli_instant wait_by_reading(struct rli_poll *poll)
+RLI_HOT static rli_instant wait_by_reading(struct rli_poll *poll)
 {
     pthread_mutex_t *mutex = poll->mutex;
     const struct rli_link *link = &poll->pump.links[0];
