@@ -147,7 +147,7 @@ has_probes = cc.has_header('sys/sdt.h', required: get_option('usdt'))
 redlatch_compile = {
   'include_directories': public_inc,
   'implicit_include_directories': false,
-  'c_args': [version_arg, has_probes ? '-DRLI_PROBES' : []],
+  'c_args': [version_arg, has_probes ? ['-DRLI_PROBES', cc.get_supported_arguments('-Wno-gnu-zero-variadic-macro-arguments')] : []],
   'gnu_symbol_visibility': 'hidden',
 }
 shared_only = {'version': plain_version, 'soversion': soversion, 'install': true}
