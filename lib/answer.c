@@ -72,6 +72,11 @@ bool rli_is_misplaced(const struct rli_reply *reply)
            is_error_anywhere(reply, "CLUSTERDOWN");
 }
 
+bool rli_is_busy(const struct rli_reply *reply)
+{
+    return is_error(reply, "BUSY");
+}
+
 bool rli_is_loading(const struct rli_reply *reply)
 {
     return is_error_anywhere(reply, "LOADING");

@@ -34,6 +34,7 @@ bool rli_is_misplaced(const struct rli_reply *reply);
 
 /* Does it say that the server is still reading its data? */
 bool rli_is_loading(const struct rli_reply *reply);
+bool rli_is_busy(const struct rli_reply *reply); /* a long script runs */
 
 /* How much of an error's text may be shown. Some servers repeat the arguments of what they do not understand: a password, a token. */
 RLI_COLD size_t rli_error_words(const struct rli_reply *reply);

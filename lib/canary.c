@@ -289,7 +289,7 @@ RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply 
 
     if (node->trust.unproved)
         *node->dirty |= rli_bit(node->index);
-    if (!known || !length || (strlen(known + 1) == length && memcmp(known + 1, data, length) == 0))
+    if (!rli_is_busy(reply) && (!known || !length || (strlen(known + 1) == length && memcmp(known + 1, data, length) == 0)))
         return;
     node->trust.canary.length = 0;
     node->trust.memory = (struct rli_memory){.at = rli_now()};

@@ -144,7 +144,9 @@ enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const stru
                                        struct rli_failure *failure)
 {
     uint8_t what = greeting->commands[greeting->answered++];
-    bool must = what == GREET_AUTH || what == GREET_SELECT;
+    bool of_memory = what >= GREET_RUN && what <= GREET_TIME;
+    /* A busy server would be taken for one that never tells its run. */
+    bool must = what == GREET_AUTH || what == GREET_SELECT || (of_memory && rli_is_busy(reply));
 
     if (reply->type == RLI_ERROR && (must || rli_is_fatal(reply))) {
         rli_failure_note(failure, RL_NODE_ERROR, 0, reply->text, rli_error_words(reply));
@@ -158,7 +160,7 @@ enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const stru
     }
     if (what == GREET_INFO)
         learn_self(self, reply);
-    if (what >= GREET_RUN && what <= GREET_TIME)
+    if (of_memory)
         learn_memory(&greeting->sight, what, reply);
     return greeting->answered == greeting->count ? RLI_GREETED_WHOLLY : RLI_GREETED_SO_FAR;
 }

@@ -158,6 +158,23 @@ static void clients_come_to_agree(void **state)
     rl_client_free(clients[1]);
 }
 
+/* It is back with an older snapshot, and a long script runs when it is asked which run it is. */
+static void a_busy_server_is_greeted_again(void **state)
+{
+    ts_server *server = ts_server_start(NULL);
+    ts_proxy *proxy = ts_proxy_to(server);
+    rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
+    (void)state;
+    warm_up(client);
+    ts_command(server, "SAVE");
+    ts_server_restart(server);
+    ts_proxy_answer(proxy, "INFO", 2, "-BUSY Redis is busy running a script\r\n");
+    warm_up(client);
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -214,6 +231,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(a_busy_server_is_greeted_again),
         REAL_TEST(tokens_rise_through_a_grace_period),
         REAL_TEST(a_queue_comes_back_with_a_snapshot),
     };
