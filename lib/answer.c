@@ -33,9 +33,8 @@ bool rli_is_denial(const struct rli_reply *reply)
 
 bool rli_is_withheld(const struct rli_reply *reply)
 {
-    return rli_is_denial(reply) || is_error(reply, "MOVED") ||
-           (reply->type == RLI_ERROR &&
-            (strcasestr(reply->text, "unknown command") || strcasestr(reply->text, "unsupported command")));
+    return rli_is_denial(reply) || (reply->type == RLI_ERROR &&
+                                    (strcasestr(reply->text, "unknown command") || strcasestr(reply->text, "unsupported command")));
 }
 
 bool rli_is_fatal(const struct rli_reply *reply)
@@ -70,6 +69,11 @@ bool rli_is_misplaced(const struct rli_reply *reply)
 {
     return is_error_anywhere(reply, "READONLY") || is_error_anywhere(reply, "MASTERDOWN") ||
            is_error_anywhere(reply, "CLUSTERDOWN");
+}
+
+bool rli_is_moved(const struct rli_reply *reply)
+{
+    return is_error(reply, "MOVED");
 }
 
 bool rli_is_busy(const struct rli_reply *reply)

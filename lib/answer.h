@@ -23,7 +23,7 @@ bool rli_is_noscript(const struct rli_reply *reply);
 
 /* Does this error say that our credentials, or a command of ours, are refused? */
 RLI_COLD bool rli_is_denial(const struct rli_reply *reply);
-/* ... or it will not do it for another lasting reason: it has no such command, or the key belongs to another server of a cluster. */
+/* ... or it has no such command. */
 RLI_COLD bool rli_is_withheld(const struct rli_reply *reply);
 
 /* Does this error mean that the connection is of no use (too many clients, protected mode)? */
@@ -34,7 +34,8 @@ bool rli_is_misplaced(const struct rli_reply *reply);
 
 /* Does it say that the server is still reading its data? */
 bool rli_is_loading(const struct rli_reply *reply);
-bool rli_is_busy(const struct rli_reply *reply); /* a long script runs */
+bool rli_is_moved(const struct rli_reply *reply); /* the key belongs to another server of a cluster */
+bool rli_is_busy(const struct rli_reply *reply);  /* a long script runs */
 
 /* How much of an error's text may be shown. Some servers repeat the arguments of what they do not understand: a password, a token. */
 RLI_COLD size_t rli_error_words(const struct rli_reply *reply);

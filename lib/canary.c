@@ -229,7 +229,7 @@ static bool is_watched(const struct rli_node *node)
 void rli_node_seal(struct rli_node *node, rli_instant now)
 {
     if (node->trust.unproved && node->state == RLI_NODE_READY)
-        node->trust.unproved = is_watched(node) && !prove(node, now);
+        node->trust.unproved = (is_watched(node) || node->trust.granted.first) && !prove(node, now);
 }
 
 static void want_proof(struct rli_node *node)
@@ -329,16 +329,26 @@ RLI_COLD static void has_stepped(struct rli_node *node, rli_instant now)
     enrol(node, &old, false, now);
 }
 
+/* It takes locks, and the canary belongs to another server of its cluster. MOVED alone does not tell: a replica says that, too. */
+RLI_COLD static bool is_elsewhere(const struct rli_node *node, const struct rli_reply *reply)
+{
+    return rli_is_moved(reply) && node->trust.granted.first && !node->trust.met;
+}
+
 static void proved(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     bool known = reply->type == RLI_BULK && rli_canary_is(&node->trust.canary, reply->text, reply->text_len);
     bool good = known && !node->trust.stepped && !node->trust.untimed;
     struct rli_queue granted;
 
-    if (!known)
+    if (!known && is_elsewhere(node, reply)) {
+        node->trust.blind = true;
+        good = !is_watched(node);
+    } else if (!known) {
         has_forgotten(node, reply, now);
-    else if (node->trust.stepped)
+    } else if (node->trust.stepped) {
         has_stepped(node, now);
+    }
     node->trust.stepped = node->trust.untimed = false;
     if (node->trust.unproved) /* there were too many under way */
         *node->dirty |= rli_bit(node->index);

@@ -100,8 +100,7 @@ static void where_it_is_withheld(void **state)
 {
     static const char *const answers[][2] = {{"TIME", "-NOPERM this user has no permissions\r\n"},
                                              {"TIME", "-ERR unknown command 'TIME'\r\n"},
-                                             {"TIME", "-unsupported command 'TIME'\r\n"},
-                                             {"GET", "-MOVED 1 127.0.0.1:1\r\n"}};
+                                             {"TIME", "-unsupported command 'TIME'\r\n"}};
     rl_report *report = new_report();
     (void)state;
     for (size_t i = 0; i < sizeof answers / sizeof *answers; i++) {
@@ -175,6 +174,25 @@ static void a_busy_server_is_greeted_again(void **state)
     ts_proxy_stop(proxy);
 }
 
+/* A master without the canary's slot works as with ALL. A replica says MOVED to everything, and is watched when it is promoted. */
+static void it_is_on_another_server_of_a_cluster(void **state)
+{
+    static const char *const commands[] = {"GET", "EVAL", "SET"};
+    (void)state;
+    for (int replica = 0; replica < 2; replica++) {
+        ts_proxy *proxy = ts_proxy_to(P1);
+        rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
+        for (int i = 0; i < 2 + replica; i++)
+            ts_proxy_answer(proxy, commands[i], -1, "-MOVED 1 127.0.0.1:1\r\n");
+        ts_equal(refused(client, "first", LONG, 0, NULL), replica ? RL_E_NO_QUORUM : RL_OK);
+        if (replica)
+            ts_proxy_clear(proxy);
+        ts_equal(refused(client, replica ? "third" : "second", LONG, 0, NULL), replica ? RL_BUSY : RL_OK);
+        rl_client_free(client);
+        ts_proxy_stop(proxy);
+    }
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -231,6 +249,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(it_is_on_another_server_of_a_cluster),
         REAL_TEST(a_busy_server_is_greeted_again),
         REAL_TEST(tokens_rise_through_a_grace_period),
         REAL_TEST(a_queue_comes_back_with_a_snapshot),
