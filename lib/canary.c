@@ -18,9 +18,14 @@ static const rli_span a_rest = 250 * RLI_MS;  /* sooner no server becomes a repl
 static bool adopt(struct rli_node *node, const struct rli_canary *canary, int64_t time)
 {
     struct rli_memory memory = {.at = rli_now()}; /* no sooner than the server looked at its clock */
+    int64_t new_since = rli_canary_found_new(canary, node->env->terms.nodes);
 
     if (!rli_canary_fits(canary, node->conn.greeting.sight.run, time, &memory.age))
         return false;
+    if (!node->trust.met && node->env->trust == RLI_TRUST_AUTO)
+        node->trust.new_since = new_since;
+    if (new_since && new_since == node->trust.new_since)
+        memory.age = RLI_NEVER;
     /* A clock that was put forward makes it older than it is. */
     if (node->trust.stepped_at && memory.age > rli_until(memory.at, node->trust.stepped_at))
         memory = (struct rli_memory){.at = node->trust.stepped_at};
@@ -46,7 +51,9 @@ static void enrol(struct rli_node *node, const struct rli_canary *old, bool fres
     struct rli_canary begun = begin_canary(node);
     struct rli_command command;
 
-    rli_command_enrol(&command, node->env->canary, old, &begun, fresh);
+    if (fresh)
+        rli_canary_mark_new(&begun, node->env->terms.nodes);
+    rli_command_enrol(&command, node->env->canary, old, &begun, false);
     node->trust.bare = false;
     if (!rli_node_write(node, &command)) {
         if (node->state == RLI_NODE_GREETING)
@@ -86,8 +93,10 @@ void rli_node_enrolled(struct rli_node *node, const struct rli_reply *reply)
 
     node->conn.greeting.enrols = false;
     node->trust.blind = rli_is_withheld(reply);
+    node->trust.unborn = false;
     if (space && adopt(node, &canary, strtoll(space, NULL, 10)))
         return;
+    node->trust.unborn = is_of(&canary, node->conn.greeting.sight.run);
     node->trust.canary.length = 0; /* nothing that it grants counts; what it says to being asked tells why */
     node->trust.memory = (struct rli_memory){.age = RLI_NEVER};
 }
@@ -263,18 +272,21 @@ bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, c
 /* It forgot what it had granted. From now on it is in its grace period, which counts for all clients once that is written. */
 RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
+    bool to_be_replaced = node->trust.stepped || node->trust.unborn;
     struct rli_canary found = {0};
 
     if (reply->type == RLI_BULK)
         found = rli_canary_read(reply->text, reply->text_len);
+    if (node->trust.canary.length && !to_be_replaced && rli_canary_is_vouched(&found)) /* ... since the last step */
+        node->trust.stepped_at = 0;
     node->trust.canary.length = 0;
     node->trust.memory = (struct rli_memory){.at = rli_now()};
     if (node->state != RLI_NODE_READY || node->trust.enrolment.state != RLI_REQUEST_IDLE || node->conn.misplaced)
         return;
     /* Another client has written it: to be learnt, not replaced; unless a step of the clock may have come after it. */
-    if (!node->trust.stepped && is_of(&found, node->conn.greeting.sight.run))
+    if (!to_be_replaced && is_of(&found, node->conn.greeting.sight.run))
         learn(node, now);
-    else if (!node->trust.stepped && is_of(&found, ""))
+    else if (!to_be_replaced && is_of(&found, ""))
         node->conn.misplaced =
             true; /* it may know the server better: a new connection tells. Else each would replace the other's */
     else

@@ -86,8 +86,8 @@ void rli_command_client_kill(struct rli_command *command, int64_t id, const char
 
 void rli_command_subscribe(struct rli_command *command, const char *channel);
 
-/* Puts the canary `begun` under that key, if there is `old`; `fresh`: the server has nothing to forget. */
+/* Puts the canary `begun` under that key, if there is `old`; `vouched`: the server has forgotten nothing. */
 void rli_command_enrol(struct rli_command *command, const char *key, const struct rli_canary *old, const struct rli_canary *begun,
-                       bool fresh);
+                       bool vouched);
 
 #endif

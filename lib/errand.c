@@ -113,7 +113,7 @@ void rli_command_get(struct rli_command *command, const char *key)
 }
 
 void rli_command_enrol(struct rli_command *command, const char *key, const struct rli_canary *old, const struct rli_canary *begun,
-                       bool fresh)
+                       bool vouched)
 {
     begin(command);
     eval_script(command, RLI_SCRIPT_ENROL, true);
@@ -121,6 +121,6 @@ void rli_command_enrol(struct rli_command *command, const char *key, const struc
     word(command, key);
     add(command, old->text, old->length);
     add(command, begun->text, begun->length);
-    if (fresh)
+    if (vouched)
         word(command, "0");
 }

@@ -57,6 +57,8 @@ struct rli_trusted {          /* what is known of the server's memory (canary.c)
     struct rli_canary canary; /* as it has to be read; none: nothing that it grants counts */
     struct rli_memory memory;
     bool met;              /* it had one while this client lives */
+    int64_t new_since;     /* the first one took the server for new, at that time of its clock; else 0 */
+    bool unborn;           /* the one that is there is younger than the clock allows: to be replaced */
     bool bare;             /* it is greeted, and has none: what that means the others tell */
     bool blind;            /* we may not read it */
     char run[RLI_MAX_RUN]; /* of the server, when the last connection was made */

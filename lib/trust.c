@@ -2,6 +2,7 @@
 /* trust.c - see trust.h. */
 #include "trust.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static const char mark[] = "v1:";
@@ -20,28 +21,47 @@ bool rli_canary_is(const struct rli_canary *canary, const char *text, size_t len
     return canary->length && canary->length == length && memcmp(canary->text, text, length) == 0;
 }
 
-/* The number behind the last colon, which is at `end` then; -1 = there is none. */
-static int64_t read_born(const struct rli_canary *canary, size_t *end)
+/* The number that ends at *end, which is where it begins then; -1 = there is none. */
+static int64_t read_back(const struct rli_canary *canary, size_t *end)
 {
-    const char *colon = memrchr(canary->text, ':', canary->length);
-    size_t at = colon ? (size_t)(colon - canary->text) : canary->length;
-    int64_t born = 0;
+    int64_t number = 0, unit = 1;
 
-    *end = at;
-    if (at + 1 >= canary->length || canary->length - at - 1 > MOST_DIGITS)
-        return -1;
-    for (size_t i = at + 1; i < canary->length; i++) {
-        if (canary->text[i] < '0' || canary->text[i] > '9')
-            return -1;
-        born = born * 10 + (canary->text[i] - '0');
+    for (int i = 0; i < MOST_DIGITS && *end && canary->text[*end - 1] >= '0' && canary->text[*end - 1] <= '9'; i++, unit *= 10)
+        number += unit * (canary->text[--*end] - '0');
+    return unit > 1 ? number : -1;
+}
+
+/* ":<born>" or ":<servers>+<born>", with the colon at *end. Returns born; -1 = it is neither. */
+static int64_t read_born(const struct rli_canary *canary, size_t *end, int64_t *ret_servers)
+{
+    *end = canary->length;
+    int64_t born = read_back(canary, end);
+
+    *ret_servers = 0;
+    if (*end && canary->text[*end - 1] == '+') {
+        --*end;
+        *ret_servers = read_back(canary, end);
     }
-    return born;
+    return *ret_servers >= 0 && *end && canary->text[--*end] == ':' ? born : -1;
+}
+
+bool rli_canary_is_vouched(const struct rli_canary *canary)
+{
+    return read_born(canary, &(size_t){0}, &(int64_t){0}) == 0;
+}
+
+int64_t rli_canary_found_new(const struct rli_canary *canary, uint32_t nodes)
+{
+    size_t end;
+    int64_t servers, born = read_born(canary, &end, &servers);
+
+    return born > 0 && servers >= nodes ? born : 0;
 }
 
 bool rli_canary_fits(const struct rli_canary *canary, const char *run, int64_t time, rli_span *ret_age)
 {
     size_t end, from = MARK_LEN + RLI_CANARY_DIGITS + 1, run_len = strlen(run);
-    int64_t born = read_born(canary, &end);
+    int64_t servers, born = read_born(canary, &end, &servers);
 
     if (born < 0 || end < from || memcmp(canary->text, mark, MARK_LEN) != 0 || canary->text[from - 1] != ':')
         return false;
@@ -68,6 +88,11 @@ void rli_canary_begin(struct rli_canary *ret, const unsigned char random[RLI_CAN
     at += run_len;
     ret->text[at++] = ':';
     ret->length = (uint8_t)at;
+}
+
+void rli_canary_mark_new(struct rli_canary *begun, uint32_t nodes)
+{
+    begun->length += (uint8_t)snprintf(begun->text + begun->length, RLI_MAX_CANARY - begun->length, "%u+", nodes);
 }
 
 /* So long by our clock for that span of the server's to have passed: rounded up, whichever of the two is fast. */

@@ -35,8 +35,15 @@ struct rli_memory {
  * tell; then every canary of our form is taken for its own. */
 bool rli_canary_fits(const struct rli_canary *canary, const char *run, int64_t time, rli_span *ret_age);
 
-/* "v1:<16 hex digits>:<run>:", to which the server adds since when it may have forgotten; 0 = it has not. */
+/* "v1:<16 hex digits>:<run>:", to which the server adds since when it may have forgotten; 0 = somebody vouches that it has not. */
 void rli_canary_begin(struct rli_canary *ret, const unsigned char random[RLI_CANARY_DIGITS / 2], const char *run);
+bool rli_canary_is_vouched(const struct rli_canary *canary);
+
+/* "<nodes>+" before that time: a client found all of so many servers without a canary, and took them for new. That is a guess. Whoever knows
+ * better, or has more servers, counts the grace period from that time. */
+void rli_canary_mark_new(struct rli_canary *begun, uint32_t nodes);
+/* That time, if it has the mark, for so many servers at least; else 0. */
+int64_t rli_canary_found_new(const struct rli_canary *canary, uint32_t nodes);
 
 /* For how long the server must not be asked for what lives for `life`: by then all that it may have forgotten has ended. 0 = it may. */
 rli_span rli_grace_left(const struct rli_memory *memory, const struct rli_terms *terms, rli_span life, rli_instant now);

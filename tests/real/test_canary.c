@@ -193,6 +193,54 @@ static void it_is_on_another_server_of_a_cluster(void **state)
     }
 }
 
+/* A client that only looks, or only has data there, comes first after a loss and takes the server for new. */
+static void a_newcomer_vouches_for_nothing(void **state)
+{
+    rl_client *newcomer = trusting(ts_server_url(P1), RL_TRUST_AUTO), *first = trusting(p.urls, RL_TRUST_AUTO);
+    rl_client *running = trusting(ts_server_url(P1), RL_TRUST_AUTO);
+    rl_client *others[] = {running, trusting(ts_server_url(P1), RL_TRUST_STRICT), trusting(p.urls, RL_TRUST_AUTO)};
+    (void)state;
+    warm_up(first);
+    cycle(running, LONG);
+    hold(P2, "rl:job", 0);
+    ts_command(P1, "FLUSHALL");
+    ts_equal(rl_inspect(newcomer, "job", 3, NULL), RL_OK);
+    for (int i = 0; i < 3; i++) {
+        warm_up(others[i]);
+        ts_equal(refused(others[i], "job", LONG, 0, NULL), RL_BUSY);
+        rl_client_free(others[i]);
+    }
+    rl_client_free(newcomer);
+    rl_client_free(first);
+}
+
+static void to_vouch_ends_the_wait_after_a_step(void **state)
+{
+    ts_server *server = ts_server_start_with(&(ts_server_options){.own_clock = true});
+    rl_client *client = trusting(ts_server_url(server), RL_TRUST_AUTO), *admin = trusting(ts_server_url(server), RL_TRUST_AUTO);
+    (void)state;
+    cycle(client, LONG);
+    ts_server_step(server, LONG);
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
+    ts_equal(rl_client_vouch(admin, NULL), RL_OK);
+    cycle(client, 20 * LONG);
+    rl_client_free(client);
+    rl_client_free(admin);
+}
+
+/* The clock was put back. Behind a proxy only the script that writes canaries can tell. */
+static void a_canary_of_the_future_is_replaced(void **state)
+{
+    rl_options options = options_with(SOON, 300);
+    (void)state;
+    options.trust = RL_TRUST_AUTO;
+    options.proxy = 1;
+    rl_client *client = client_with(ts_server_url(P1), &options);
+    ts_command(P1, "SET rl:redlatch-trust v1:0123456789abcdef::99999999999999");
+    cycle(client, TTL);
+    rl_client_free(client);
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -249,6 +297,9 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(a_canary_of_the_future_is_replaced),
+        REAL_TEST(to_vouch_ends_the_wait_after_a_step),
+        REAL_TEST(a_newcomer_vouches_for_nothing),
         REAL_TEST(it_is_on_another_server_of_a_cluster),
         REAL_TEST(a_busy_server_is_greeted_again),
         REAL_TEST(tokens_rise_through_a_grace_period),

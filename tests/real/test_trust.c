@@ -36,6 +36,7 @@ static void begin(ts_servers *servers, int count, const char *const *args)
     for (int i = 0; i < count; i++) /* the last one may hear of it after the call has ended */
         while (!ts_exists(servers->at[i], "rl:redlatch-trust"))
             ts_equal(rl_client_check(first, NULL), RL_OK);
+    ts_equal(rl_client_vouch(first, NULL), RL_OK);
     rl_client_free(first);
 }
 

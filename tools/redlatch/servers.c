@@ -83,11 +83,6 @@ static const char *find_urls(const struct options *options, rl_options *settings
     return NULL;
 }
 
-static bool holds_locks(const struct options *options)
-{
-    return options->command & (RUN | LOCK | EXTEND | ELECT) && !options->show && !options->observe;
-}
-
 int servers_client(const struct options *options, rl_client **ret_client, rl_options *ret_settings)
 {
     rl_options settings;
@@ -103,8 +98,8 @@ int servers_client(const struct options *options, rl_client **ret_client, rl_opt
     settings.queue = RL_QUEUE_ON;
     settings.fence = RL_FENCE_QUORUM;
     urls = find_urls(options, &settings, buffer, &from);
-    if (!settings.trust && !holds_locks(options))
-        settings.trust = RL_TRUST_ALL; /* or to look at servers that forgot all would tell everybody that they are new */
+    if (!settings.trust && options->command & (STATUS | WAIT | BREAK | UNLOCK))
+        settings.trust = RL_TRUST_ALL; /* they have no use for a canary, and so write none */
     if (options->vouch && settings.trust <= RL_TRUST_ALL)
         settings.trust = RL_TRUST_AUTO; /* or there would be nothing to vouch for */
     if (options->pin) {                 /* which lasts for longer than any lock, and does no harm when it is forgotten */
