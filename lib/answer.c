@@ -322,6 +322,15 @@ size_t rli_field(const char *text, const char *field, const char **ret_value)
     return 0;
 }
 
+size_t rli_lineage(const char *info, const char **ret_id)
+{
+    const char *role;
+    size_t length = rli_field(info, "master_replid2", ret_id);
+    bool own = length && strspn(*ret_id, "0") == length && rli_field(info, "role", &role) && *role == 'm';
+
+    return own ? 1 : rli_field(info, "master_replid", ret_id);
+}
+
 size_t rli_client_address(const char *info, const char **ret_address)
 {
     static const char *const next[] = {" laddr=", " fd="}; /* the field behind it, since and before 6.2 */

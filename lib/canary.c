@@ -297,7 +297,7 @@ RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply
 RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply *reply)
 {
     const char *known = strrchr(node->conn.greeting.sight.run, ':'), *data;
-    size_t length = reply->type == RLI_BULK ? rli_field(reply->text, "master_replid", &data) : 0;
+    size_t length = reply->type == RLI_BULK ? rli_lineage(reply->text, &data) : 0;
 
     if (node->trust.unproved)
         *node->dirty |= rli_bit(node->index);

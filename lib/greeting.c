@@ -103,12 +103,14 @@ static void learn_self(struct rli_peer *self, const struct rli_reply *reply)
 }
 
 /* "<run id>:<replication id>", of which one may be missing. */
-static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, const char *field)
+static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, uint8_t what)
 {
     size_t at = strlen(sight->run), room = sizeof sight->run / 2 - 1, length;
     const char *id;
 
-    length = reply->type == RLI_BULK ? rli_field(reply->text, field, &id) : 0;
+    if (reply->type != RLI_BULK)
+        return;
+    length = what == GREET_RUN ? rli_field(reply->text, "run_id", &id) : rli_lineage(reply->text, &id);
     if (!length || length > room)
         return;
     sight->run[at] = ':';
@@ -120,10 +122,8 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, co
 static void learn_memory(struct rli_sight *sight, uint8_t what, const struct rli_reply *reply)
 {
     sight->denied |= (what == GREET_CANARY || what == GREET_TIME) && rli_is_withheld(reply);
-    if (what == GREET_RUN)
-        learn_run(sight, reply, "run_id");
-    else if (what == GREET_DATA)
-        learn_run(sight, reply, "master_replid");
+    if (what == GREET_RUN || what == GREET_DATA)
+        learn_run(sight, reply, what);
     else if (what == GREET_CANARY && reply->type == RLI_BULK)
         sight->canary = rli_canary_read(reply->text, reply->text_len);
     else if (what == GREET_TIME && reply->type == RLI_ARRAY && reply->numbers == 2)

@@ -136,18 +136,16 @@ static void it_is_read_by_default(void **state)
     rl_client_free(client);
 }
 
-/* The server's data gets another id, as with its first replica. A client that is never idle knows the old one, and a new client the new one. */
+/* The server's data gets another id. A client that is never idle knows the old one, and a new client the new one. */
 static void clients_come_to_agree(void **state)
 {
-    static const char *const args[] = {"--repl-diskless-sync-delay", "0", NULL};
-    ts_server *server = ts_server_start(args), *replica = ts_server_start(NULL);
+    ts_server *server = ts_server_start(NULL);
     rl_client *clients[] = {trusting(ts_server_url(server), RL_TRUST_AUTO), trusting(ts_server_url(server), RL_TRUST_AUTO)};
     bool won[2] = {false};
     (void)state;
     cycle(clients[0], TTL);
-    ts_command(replica, "REPLICAOF 127.0.0.1 %d", ts_server_port(server));
-    while (!ts_info_int(server, "connected_slaves"))
-        cycle(clients[0], TTL);
+    ts_command(server, "REPLICAOF 127.0.0.1 1");
+    ts_command(server, "REPLICAOF NO ONE");
     (void)refused(clients[1], "hello", TTL, 0, NULL);
     for (int64_t end = ts_mono_ms() + SOON; !(won[0] && won[1]) && !ts_is_past(end); ts_sleep_ms(5))
         for (int i = 0; i < 2; i++)
@@ -241,6 +239,23 @@ static void a_canary_of_the_future_is_replaced(void **state)
     rl_client_free(client);
 }
 
+/* Nor is a backup by redis-cli --rdb, which acts as one. */
+static void a_first_replica_is_no_loss(void **state)
+{
+    ts_server *server = ts_server_start(NULL), *replica = ts_server_start(NULL);
+    rl_client *clients[] = {trusting(ts_server_url(server), RL_TRUST_AUTO), trusting(ts_server_url(server), RL_TRUST_AUTO)};
+    (void)state;
+    cycle(clients[0], LONG);
+    ts_command(replica, "REPLICAOF 127.0.0.1 %d", ts_server_port(server));
+    do
+        ts_sleep_ms(250); /* after such a rest a client asks whose data it is */
+    while (!ts_info_int(server, "connected_slaves"));
+    for (int i = 0; i < 2; i++) {
+        ts_equal(rl_release(taken(clients[i], "job", LONG)), RL_OK);
+        rl_client_free(clients[i]);
+    }
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -297,6 +312,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(a_first_replica_is_no_loss),
         REAL_TEST(a_canary_of_the_future_is_replaced),
         REAL_TEST(to_vouch_ends_the_wait_after_a_step),
         REAL_TEST(a_newcomer_vouches_for_nothing),
