@@ -269,6 +269,14 @@ bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, c
     return true;
 }
 
+/* Soon, also if the connection is never idle. */
+static void reconnect(struct rli_node *node, rli_instant now)
+{
+    node->conn.misplaced = true;
+    if (!node->conn.leave_by)
+        node->conn.leave_by = rli_add(now, node->env->terms.node_timeout);
+}
+
 /* It forgot what it had granted. From now on it is in its grace period, which counts for all clients once that is written. */
 RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
@@ -287,14 +295,13 @@ RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply
     if (!to_be_replaced && is_of(&found, node->conn.greeting.sight.run))
         learn(node, now);
     else if (!to_be_replaced && is_of(&found, ""))
-        node->conn.misplaced =
-            true; /* it may know the server better: a new connection tells. Else each would replace the other's */
+        reconnect(node, now); /* it may know the server better: a new connection tells. Else each would replace the other's */
     else
         has_lost(node, &found, now);
 }
 
 /* The data of another server: only a new connection tells what that means (rli_node_recognizes). */
-RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply *reply)
+RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     const char *known = strrchr(node->conn.greeting.sight.run, ':'), *data;
     size_t length = reply->type == RLI_BULK ? rli_lineage(reply->text, &data) : 0;
@@ -305,7 +312,7 @@ RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply 
         return;
     node->trust.canary.length = 0;
     node->trust.memory = (struct rli_memory){.at = rli_now()};
-    node->conn.misplaced = true;
+    reconnect(node, now);
 }
 
 static void see_clock(struct rli_node *node, rli_instant time, rli_instant asked)
@@ -382,7 +389,7 @@ void rli_node_read_canary(struct rli_node *node, const struct rli_request *reque
     if (request == &node->trust.enrolment)
         rli_node_enrolled(node, reply);
     else if (request == &node->trust.lineage)
-        read_lineage(node, reply);
+        read_lineage(node, reply, now);
     else if (request >= node->trust.proofs && request < node->trust.proofs + RLI_MOST_PROOFS)
         proved(node, reply, now);
     else

@@ -208,6 +208,8 @@ void rli_node_notice_misplaced(struct rli_node *node, const struct rli_reply *re
 
 void rli_node_leave_misplaced(struct rli_node *node, rli_instant now)
 {
+    if (node->state == RLI_NODE_READY && node->conn.leave_by && node->conn.leave_by <= now)
+        rli_node_give_up_silent(node, now);
     if (node->state != RLI_NODE_READY || !node->conn.misplaced || node->owed.first || node->trust.granted.first ||
         rli_node_unsent(node))
         return;

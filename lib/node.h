@@ -48,6 +48,7 @@ struct rli_connection { /* zeroed when it ends */
     bool logging_in;        /* ... and AUTH was sent */
     bool hushed;            /* greeted without HELLO, to which there was no answer before */
     bool canary_apart;      /* scripts about locks cannot read the canary: it lies in another hash slot */
+    rli_instant leave_by;   /* misplaced, and nothing that it grants counts: ended then, whatever is owed; else 0 */
     bool misplaced;         /* its server says that the master is elsewhere: to be ended once nothing is owed */
 };
 

@@ -74,7 +74,7 @@ void rli_node_end_connection(struct rli_node *node);
 RLI_COLD void rli_node_disconnect(struct rli_node *node);
 RLI_COLD void rli_node_lose_owed(struct rli_node *node, bool died, int outcome, int sys_errno, const char *words, rli_instant now);
 RLI_COLD void rli_node_drained(struct rli_node *node, rli_instant now);
-void rli_node_give_up_silent(struct rli_node *node, rli_instant now);
+RLI_COLD void rli_node_give_up_silent(struct rli_node *node, rli_instant now);
 RLI_COLD void rli_node_notice_misplaced(struct rli_node *node, const struct rli_reply *reply, rli_instant now);
 void rli_node_leave_misplaced(struct rli_node *node, rli_instant now);
 RLI_COLD void rli_node_give_up_garbled(struct rli_node *node, const char *words, rli_instant now);

@@ -256,6 +256,29 @@ static void a_first_replica_is_no_loss(void **state)
     }
 }
 
+/* The first server is far away, and so always owes an answer. */
+static void a_busy_connection_is_made_anew(void **state)
+{
+    rl_options options = options_with(1000, 300);
+    rl_client *first = trusting(p.urls, RL_TRUST_AUTO);
+    struct net net;
+    (void)state;
+    warm_up(first);
+    net_start(&net);
+    options.trust = RL_TRUST_AUTO;
+    rl_client *client = client_with(net.urls, &options);
+    warm_up(client);
+    ts_proxy_delay(net.at[0], TS_DOWN, 100);
+    ts_command(P1, "SET rl:redlatch-trust v1:0123456789abcdef:another:1");
+    for (int64_t end = ts_mono_ms() + SOON; ts_proxy_seen(net.at[0]).connections < 2; ts_sleep_ms(2)) {
+        ts_check(!ts_is_past(end), "it works with two servers for ever");
+        cycle(client, 4 * TTL);
+    }
+    rl_client_free(first);
+    rl_client_free(client);
+    net_stop(&net);
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -312,6 +335,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(a_busy_connection_is_made_anew),
         REAL_TEST(a_first_replica_is_no_loss),
         REAL_TEST(a_canary_of_the_future_is_replaced),
         REAL_TEST(to_vouch_ends_the_wait_after_a_step),
