@@ -149,6 +149,15 @@ void rli_node_enrol_bare(struct rli_node *node, rli_instant now)
     has_lost(node, &(struct rli_canary){0}, now);
 }
 
+void rli_node_hurry(struct rli_node *node, rli_instant now)
+{
+    const struct rli_node *nodes = node - node->index;
+
+    for (uint32_t i = 0; i < node->env->terms.nodes && node->trust.bare; i++)
+        if (nodes[i].trust.met)
+            rli_node_enrol_bare(node, now);
+}
+
 bool rli_node_recognizes(struct rli_node *node, rli_instant now)
 {
     const struct rli_sight *sight = &node->conn.greeting.sight;

@@ -36,8 +36,10 @@ void rli_engine_tick(struct rli_engine *engine, rli_instant now)
 
 void rli_engine_hurry(struct rli_engine *engine, rli_instant now)
 {
-    for (uint32_t i = 0; i < engine->env->terms.nodes; i++)
+    for (uint32_t i = 0; i < engine->env->terms.nodes; i++) {
+        rli_node_hurry(&engine->nodes[i], now);
         rli_debts_hurry(&engine->debts[i], now);
+    }
 }
 
 bool rli_engine_owes(const struct rli_engine *engine, uint32_t node)

@@ -145,6 +145,9 @@ RLI_COLD bool rli_node_proves(struct rli_node *node, const struct rli_proof *pro
 /* It was not asked for that reason, which may be over by now: somebody may have vouched for it. */
 RLI_COLD void rli_node_look_again(struct rli_node *node);
 
+/* The client is about to end: a loss that it has seen is written down now, so that the grace period begins. */
+void rli_node_hurry(struct rli_node *node, rli_instant now);
+
 /* What an operator should know of its memory; "" = nothing. text: room for that. */
 enum { RLI_MEMORY_TEXT = 96 };
 const char *rli_node_memory(const struct rli_node *node, char text[RLI_MEMORY_TEXT], rli_instant now);

@@ -103,6 +103,26 @@ static void two_clients_find_them_new(void **state)
     end();
 }
 
+/* Or the grace period of that server would begin only when it is needed. */
+static void a_short_lived_client_tells_of_a_loss(void **state)
+{
+    char canary[64];
+    struct rli_op *op;
+    (void)state;
+    begin_trusting(3, RL_TRUST_AUTO);
+    for (int i = 1; i < 3; i++) {
+        int length = snprintf(canary, sizeof canary, "v1:0123456789abcdef:run-%d:0", i);
+        put_key(&net.servers[i], "redlatch-trust", canary, (size_t)length, 1000000 * MS);
+    }
+    op = start_acquire("a", TTL, 0);
+    settle();
+    assert_int_equal(take(op, NULL), RL_OK);
+    rli_engine_hurry(&net.client->engine, fake.now);
+    settle();
+    expect_log(0, "NO CANARY, ENROL");
+    end();
+}
+
 /* ---- Servers that forget ------------------------------------------------------------------------------------------------------------- */
 
 /* G1': the connection stays, so only the canary behind the SET tells. */
@@ -508,6 +528,7 @@ int main(void)
         cmocka_unit_test(strict_waits_for_new_servers),
         cmocka_unit_test(two_of_three_may_not_be_new),
         cmocka_unit_test(two_clients_find_them_new),
+        cmocka_unit_test(a_short_lived_client_tells_of_a_loss),
         cmocka_unit_test(a_flushed_server_grants_nothing),
         cmocka_unit_test(it_is_flushed_behind_the_set),
         cmocka_unit_test(a_restarted_server_grants_nothing),
