@@ -210,8 +210,8 @@ typedef struct rl_request {
     uint32_t fail_fast; /* 1 = wait only for other holders: RL_E_NO_QUORUM and RL_E_TOO_SLOW end the call at once; 0 (default) */
     uint32_t fence;     /* enum rl_fence; RL_FENCE_DEFAULT (default) = as the options say */
     /* Holding it for longer than one lease: see below. All 0 by default. */
-    /* 1 = renewed, each time for the ttl last asked for, until it is released, freed or lost. After a wait, with one server and no fence, the first
-     * lease may be as short as half of reserve_ms; never shorter than min_validity_ms. */
+    /* 1 = renewed, each time for the ttl last asked for, until it is released, freed or lost. If the options set reserve_ms, the first
+     * lease after a wait may be as short as half of that; never shorter than min_validity_ms. */
     uint32_t renew;
     uint32_t queue; /* enum rl_queue; RL_QUEUE_DEFAULT (default) = as the options say. Since 0.2 */
     /* With renew: the lock is renewed for at most this long after it was taken; at least ttl_ms, or 0 = no limit. Then it is lost, with

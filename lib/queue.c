@@ -4,13 +4,15 @@
 
 #include <string.h>
 
-/* Can the lock begin with a lease as short as a reservation? Then its first renewal must be sure to be tried, and have time for an answer. */
+/* Can the lock begin with a lease as short as a reservation? Then its first renewal must be sure to be tried, and have time for an answer.
+ * Not by default: whoever asks for a long ttl counts on it to outlast a pause. */
 static bool may_begin_short(const rl_lock *lock)
 {
     const struct rli_limits *limits = rli_lock_limits(lock);
     const struct rli_terms *terms = &lock->env->terms;
 
-    return lock->renewing && (!limits || limits->touch_within == RLI_NEVER) && terms->reserve >= 4 * terms->node_timeout;
+    return lock->renewing && (!limits || limits->touch_within == RLI_NEVER) && terms->reserve_chosen &&
+           terms->reserve >= 4 * terms->node_timeout;
 }
 
 /* May the lock be given to its next holder by a server's word alone? Not for longer than it would be reserved for whoever does not come; and

@@ -27,10 +27,11 @@ struct rli_terms {
     rli_span retry_max;
     rli_span min_validity;
     rli_span path_timeout;
-    rli_span reserve; /* so long a lock is kept for the waiter whose turn it is */
-    rli_span check;   /* so often does a waiter look by itself */
-    rli_span delay;   /* lock-delay, where a request says nothing else */
-    rli_span longest; /* that anybody asks for, lock-delay included; 0: no longer than what this client asks for */
+    rli_span reserve;    /* so long a lock is kept for the waiter whose turn it is */
+    rli_span check;      /* so often does a waiter look by itself */
+    rli_span delay;      /* lock-delay, where a request says nothing else */
+    rli_span longest;    /* that anybody asks for, lock-delay included; 0: no longer than what this client asks for */
+    bool reserve_chosen; /* by the program: it is not the default */
 };
 
 /* How much shorter than ttl a lease is taken to be: ttl * drift + 2 ms (semantics S1.2). */

@@ -577,6 +577,7 @@ static void a_renewed_lock_is_handed_over(void **state)
     rl_stats_values values = {.size = sizeof values};
     rl_stats *stats;
     (void)state;
+    options.reserve_ms = RESERVE;
     struct waiter waiter = {.client = client_with(ts_server_url(P1), &options)};
     rl_lock *lock = taken_everywhere(waiter.client, 1);
     waiter.request =

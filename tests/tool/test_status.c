@@ -78,7 +78,7 @@ static void waits_until_it_is_free(void **state)
     ts_equal(run_tool("wait", "--urls", "unix:///no/such/socket", "job"), 69);
 }
 
-/* Without a fence a release hands the lock over, with a lease that is too short for a command. */
+/* With the default reserve_ms a renewed lock has all of its ttl after a wait. A reservation would be too short for a command. */
 static void runs_under_a_lock_that_was_handed_over(void **state)
 {
     (void)state;

@@ -49,12 +49,7 @@ static bool acquire(const struct run *run, rl_client *client, rl_lock **ret_lock
     request.renew = 1;
     request.on_event = options->verbose ? on_event : NULL;
     request.event_data = (void *)(uintptr_t)run->name;
-    if (!take_lock(options, client, &request, ret_lock, ret_refusal))
-        return false;
-    /* One that was handed over begins with a short lease, which leaves the command no time to end. If this fails, it is ended at once. */
-    if (rl_lock_remaining_ms(*ret_lock) < options->ttl_ms / 4 * 3)
-        (void)!rl_extend(*ret_lock, options->ttl_ms, NULL);
-    return true;
+    return take_lock(options, client, &request, ret_lock, ret_refusal);
 }
 
 static bool stand(const struct run *run, struct lease *lease, struct refusal *ret_refusal)
