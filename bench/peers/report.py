@@ -226,7 +226,7 @@ def trade_offs(figures):
             if any(figures.get(id, f"uncontended-{n}") for n in (3, 5)):
                 name += ", " + some(count, "server")
             if count > 1:
-                consistency = consistency.replace(ONE, MAJORITY)
+                consistency = consistency.replace(ONE, MAJORITY).replace(GRACE, MAJORITY + "; one that lost its data grants nothing for one ttl")
             happened = restarted(figures, id) if count == 1 else stopped(figures, id, count)
             asked = figures.get(id, f"contended16-{count}", "commands")
             p50 = milliseconds(figures.get(id, f"uncontended-{count}", "p50"))

@@ -250,6 +250,7 @@ class Bench:
         """Requests for each acquisition, as the servers see them."""
         ms = 100 if command.startswith(("cycle", "set")) else 1000
         if peer.server is servers.Redis:
+            ms *= 1 if ms == 100 else 4  # so that the first attempt of each new client counts for little
             monitor = servers.Monitor(server)
             answer = worker.ask(command.format(ms=ms), ms)
             asked = monitor.count(answer["at_us"], ms * 1000)

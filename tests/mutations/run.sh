@@ -53,7 +53,7 @@ build() {
     unit/*) sources=("$root/tests/$test.c" "$root/tests/support/resp.c") ;;
     real/*)
         sources=("$root/tests/$test.c" "$root"/tests/support/{check,hostile,net,proxy,resp,server,sha1}.c)
-        first=(-iquote "$root/tests/support") # lib has a check.h, too
+        first=(-DTS_CLOCK="\"LD_PRELOAD=$out/clock.so\"" -iquote "$root/tests/support") # lib has a check.h, too
         ;;
     esac
     test=${test/\//_}
@@ -136,6 +136,7 @@ fi
 rm -rf "$out/plain"
 mkdir "$out/plain"
 cp -r lib "$out/plain/lib"
+"${CC:-cc}" -D_GNU_SOURCE -shared -fPIC tests/support/clock.c -o "$out/clock.so"
 build plain || die 'the library does not compile'
 for test in $(for name in "${names[@]}"; do test_of "$name"; done | sort -u); do
     build plain "$test" || die "$test does not compile"

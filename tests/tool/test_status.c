@@ -122,7 +122,8 @@ static void vouches(void **state)
     FILE *out = fopen(file, "w");
     fprintf(out, "urls = %s\ntrust = strict\nmax_ttl_ms = 600000\n", ts_server_url(one));
     fclose(out);
-    (void)run_tool("status", "--urls", ts_server_url(one), "vouched"); /* to look is not to vouch */
+    (void)run_tool("status", "--urls", ts_server_url(one), "vouched");
+    ts_equal(ts_dbsize(one), 0); /* to look writes nothing */
     struct tool refused = start("run", "-n", "--set", file, "vouched", "true");
     await_text(&refused, "may have forgotten its holder");
     ts_equal(end_of(&refused), 75);
