@@ -173,7 +173,7 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
     if (!known && (!*sight->run || strcmp(sight->run, trust->run) != 0))
         trust->skew.known = false; /* it may be on another machine by now */
     memcpy(trust->run, sight->run, sizeof trust->run);
-    trust->bare = !known && !sight->canary.length && !trust->met && node->env->trust == RLI_TRUST_AUTO;
+    trust->bare = !known && !sight->unread && !sight->canary.length && !trust->met && node->env->trust == RLI_TRUST_AUTO;
     if (trust->bare)
         node->address_expires = rli_add(now, node->env->terms.node_timeout / 2);
     else if (!known && node->env->proxy && is_of(&sight->canary, "")) /* only a script can tell the time there */

@@ -122,6 +122,7 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, ui
 static void learn_memory(struct rli_sight *sight, uint8_t what, const struct rli_reply *reply)
 {
     sight->denied |= (what == GREET_CANARY || what == GREET_TIME) && rli_is_withheld(reply);
+    sight->unread |= what == GREET_CANARY && reply->type == RLI_ERROR;
     if (what == GREET_RUN || what == GREET_DATA)
         learn_run(sight, reply, what);
     else if (what == GREET_CANARY && reply->type == RLI_BULK)

@@ -24,6 +24,7 @@ struct rli_sight {
     struct rli_canary canary;
     int64_t time; /* of its clock, in ms */
     bool denied;  /* we may not read that */
+    bool unread;  /* it may have a canary, but does not say now */
 };
 
 struct rli_greeting {

@@ -279,6 +279,19 @@ static void a_busy_connection_is_made_anew(void **state)
     net_stop(&net);
 }
 
+/* It may have a canary, and know that the two empty ones are not new. */
+static void a_server_that_is_loading_is_not_new(void **state)
+{
+    struct net net;
+    (void)state;
+    net_start(&net);
+    rl_client *client = trusting(net.urls, RL_TRUST_AUTO);
+    ts_proxy_answer(net.at[0], "GET", 1, "-LOADING Redis is loading the dataset in memory\r\n");
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
+    rl_client_free(client);
+    net_stop(&net);
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -335,6 +348,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(a_server_that_is_loading_is_not_new),
         REAL_TEST(a_busy_connection_is_made_anew),
         REAL_TEST(a_first_replica_is_no_loss),
         REAL_TEST(a_canary_of_the_future_is_replaced),
