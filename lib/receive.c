@@ -67,7 +67,7 @@ static void take(struct rli_node *node, enum rli_next next, const struct rli_rep
 
     if (next == RLI_NEXT_REPLY && reply->type == RLI_PUSH && reply->push != RLI_PUSH_SUBSCRIBED) {
         rli_node_heard(node, reply, now);
-    } else if (next == RLI_NEXT_REPLY && node->state == RLI_NODE_GREETING && reply->type != RLI_PUSH) {
+    } else if (next == RLI_NEXT_REPLY && node->state == RLI_NODE_GREETING && reply->type != RLI_PUSH && !node->trust.bare) {
         rli_node_greeted(node, reply, now);
     } else if (next == RLI_NEXT_REPLY && is_owed(node, reply)) {
         answered(node, reply, now);

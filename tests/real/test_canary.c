@@ -292,6 +292,27 @@ static void a_server_that_is_loading_is_not_new(void **state)
     net_stop(&net);
 }
 
+/* It comes while the client waits to hear whether the other servers are new, too. */
+static void an_answer_too_many_ends_the_greeting(void **state)
+{
+    rl_options options = options_with(1000, 0);
+    rl_report *report = new_report();
+    struct net net;
+    (void)state;
+    net_start(&net);
+    options.trust = RL_TRUST_AUTO;
+    rl_client *client = client_with(net.urls, &options);
+    ts_proxy_ignore(net.at[1], true);
+    ts_proxy_answer(net.at[0], "TIME", -1, "+OK\r\n+OK\r\n");
+    do
+        (void)!rl_client_check(client, report);
+    while (said(report, 0).sys_errno == ETIMEDOUT);
+    check_said(report, 0, RL_NODE_ERROR, "not a Redis server's answer");
+    rl_report_free(report);
+    rl_client_free(client);
+    net_stop(&net);
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -348,6 +369,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(an_answer_too_many_ends_the_greeting),
         REAL_TEST(a_server_that_is_loading_is_not_new),
         REAL_TEST(a_busy_connection_is_made_anew),
         REAL_TEST(a_first_replica_is_no_loss),
