@@ -322,13 +322,12 @@ size_t rli_field(const char *text, const char *field, const char **ret_value)
     return 0;
 }
 
-size_t rli_lineage(const char *info, const char **ret_id)
+bool rli_has_own_data(const char *info)
 {
-    const char *role;
-    size_t length = rli_field(info, "master_replid2", ret_id);
-    bool own = length && strspn(*ret_id, "0") == length && rli_field(info, "role", &role) && *role == 'm';
+    const char *before, *role;
+    size_t length = rli_field(info, "master_replid2", &before);
 
-    return own ? 1 : rli_field(info, "master_replid", ret_id);
+    return length && strspn(before, "0") == length && rli_field(info, "role", &role) && *role == 'm';
 }
 
 size_t rli_client_address(const char *info, const char **ret_address)

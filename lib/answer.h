@@ -46,8 +46,7 @@ size_t rli_field(const char *text, const char *field, const char **ret_value);
 /* The address of a connection in CLIENT INFO. On a unix socket that is the path, which may have spaces in it. */
 size_t rli_client_address(const char *info, const char **ret_address);
 
-/* Whose data a server has, from INFO replication: its replication id, as rli_field. But "0" for a master that knows of no master before it: that
- * one draws a new id for its first replica or a backup, and keeps its data. */
-size_t rli_lineage(const char *info, const char **ret_id);
+/* By INFO replication: is it a master that knows of no master before it? It forgets that with its backlog, an hour after its last replica. */
+bool rli_has_own_data(const char *info);
 
 #endif

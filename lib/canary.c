@@ -20,7 +20,7 @@ static bool adopt(struct rli_node *node, const struct rli_canary *canary, int64_
     struct rli_memory memory = {.at = rli_now()}; /* no sooner than the server looked at its clock */
     int64_t new_since = rli_canary_found_new(canary, node->env->terms.nodes);
 
-    if (!rli_canary_fits(canary, node->conn.greeting.sight.run, time, &memory.age))
+    if (!rli_canary_fits(canary, node->trust.run, time, &memory.age))
         return false;
     if (!node->trust.met && node->env->trust == RLI_TRUST_AUTO)
         node->trust.new_since = new_since;
@@ -96,7 +96,7 @@ void rli_node_enrolled(struct rli_node *node, const struct rli_reply *reply)
     node->trust.unborn = false;
     if (space && adopt(node, &canary, strtoll(space, NULL, 10)))
         return;
-    node->trust.unborn = is_of(&canary, node->conn.greeting.sight.run);
+    node->trust.unborn = is_of(&canary, node->trust.run);
     node->trust.canary.length = 0; /* nothing that it grants counts; what it says to being asked tells why */
     node->trust.memory = (struct rli_memory){.age = RLI_NEVER};
 }
@@ -162,17 +162,21 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
 {
     const struct rli_sight *sight = &node->conn.greeting.sight;
     struct rli_trusted *trust = &node->trust;
-    bool known;
+    bool same, known;
 
     trust->unproved = trust->rested = false;
     trust->proved_to = 0;
     trust->blind = sight->denied;
     if (!node->env->trust || trust->blind)
         return true;
-    known = adopt(node, &sight->canary, sight->time);
-    if (!known && (!*sight->run || strcmp(sight->run, trust->run) != 0))
-        trust->skew.known = false; /* it may be on another machine by now */
+    same = *trust->run && strncmp(sight->run, trust->run, strlen(trust->run)) == 0;
     memcpy(trust->run, sight->run, sizeof trust->run);
+    /* A backup or a first replica gives the same data another replication id. Only STRICT waits for that. */
+    if (node->env->trust == RLI_TRUST_AUTO && sight->own_data && strchr(trust->run, ':'))
+        strchr(trust->run, ':')[1] = '\0';
+    known = adopt(node, &sight->canary, sight->time);
+    if (!known && !same)
+        trust->skew.known = false; /* it may be on another machine by now */
     trust->bare = !known && !sight->unread && !sight->canary.length && !trust->met && node->env->trust == RLI_TRUST_AUTO;
     if (trust->bare)
         node->address_expires = rli_add(now, node->env->terms.node_timeout / 2);
@@ -301,7 +305,7 @@ RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply
     if (node->state != RLI_NODE_READY || node->trust.enrolment.state != RLI_REQUEST_IDLE || node->conn.misplaced)
         return;
     /* Another client has written it: to be learnt, not replaced; unless a step of the clock may have come after it. */
-    if (!to_be_replaced && is_of(&found, node->conn.greeting.sight.run))
+    if (!to_be_replaced && is_of(&found, node->trust.run))
         learn(node, now);
     else if (!to_be_replaced && is_of(&found, ""))
         reconnect(node, now); /* it may know the server better: a new connection tells. Else each would replace the other's */
@@ -313,10 +317,12 @@ RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply
 RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     const char *known = strrchr(node->conn.greeting.sight.run, ':'), *data;
-    size_t length = reply->type == RLI_BULK ? rli_lineage(reply->text, &data) : 0;
+    size_t length = reply->type == RLI_BULK ? rli_field(reply->text, "master_replid", &data) : 0;
 
     if (node->trust.unproved)
         *node->dirty |= rli_bit(node->index);
+    if (length && node->env->trust == RLI_TRUST_AUTO && rli_has_own_data(reply->text))
+        return;
     if (!rli_is_busy(reply) && (!known || !length || (strlen(known + 1) == length && memcmp(known + 1, data, length) == 0)))
         return;
     node->trust.canary.length = 0;

@@ -110,7 +110,8 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, ui
 
     if (reply->type != RLI_BULK)
         return;
-    length = what == GREET_RUN ? rli_field(reply->text, "run_id", &id) : rli_lineage(reply->text, &id);
+    length = rli_field(reply->text, what == GREET_RUN ? "run_id" : "master_replid", &id);
+    sight->own_data = what == GREET_DATA && rli_has_own_data(reply->text);
     if (!length || length > room)
         return;
     sight->run[at] = ':';

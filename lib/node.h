@@ -62,7 +62,7 @@ struct rli_trusted {          /* what is known of the server's memory (canary.c)
     bool unborn;           /* the one that is there is younger than the clock allows: to be replaced */
     bool bare;             /* it is greeted, and has none: what that means the others tell */
     bool blind;            /* we may not read it */
-    char run[RLI_MAX_RUN]; /* of the server, when the last connection was made */
+    char run[RLI_MAX_RUN]; /* what its canary has to name, since the last connection was made */
     struct rli_skew skew;
     bool stepped;             /* its clock was put forward: that has ended leases early ... */
     rli_instant stepped_at;   /* ... no later than that; 0 = never */

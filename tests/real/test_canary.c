@@ -239,7 +239,7 @@ static void a_canary_of_the_future_is_replaced(void **state)
     rl_client_free(client);
 }
 
-/* Nor is a backup by redis-cli --rdb, which acts as one. */
+/* Nor is a backup by redis-cli --rdb, which acts as one. STRICT takes no risk: a failover and back may look the same later. */
 static void a_first_replica_is_no_loss(void **state)
 {
     ts_server *server = ts_server_start(NULL), *replica = ts_server_start(NULL);
@@ -254,6 +254,9 @@ static void a_first_replica_is_no_loss(void **state)
         ts_equal(rl_release(taken(clients[i], "job", LONG)), RL_OK);
         rl_client_free(clients[i]);
     }
+    rl_client *strict = trusting(ts_server_url(server), RL_TRUST_STRICT);
+    ts_equal(refused(strict, "job", LONG, 0, NULL), RL_BUSY);
+    rl_client_free(strict);
 }
 
 /* The first server is far away, and so always owes an answer. */

@@ -425,6 +425,7 @@ static void start_pair(ts_servers *pair)
     static const char *const args[] = {"--repl-diskless-sync-delay", "0", NULL};
 
     ts_servers_start(pair, 2, args);
+    copy_data(pair->at[0], pair->at[1]); /* the first replica of a server gives its data another id */
 }
 
 static void expect_no_second(rl_client *other, rl_lock *held, int64_t ttl_ms)
