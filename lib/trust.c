@@ -65,8 +65,9 @@ bool rli_canary_fits(const struct rli_canary *canary, const char *run, int64_t t
 
     if (born < 0 || end < from || memcmp(canary->text, mark, MARK_LEN) != 0 || canary->text[from - 1] != ':')
         return false;
-    if (run_len && ((run[run_len - 1] == ':' ? end - from < run_len : end - from != run_len) ||
-                    memcmp(canary->text + from, run, run_len) != 0))
+    if (run_len && (end - from < run_len || memcmp(canary->text + from, run, run_len) != 0))
+        return false;
+    if (run_len && end - from > run_len && run[run_len - 1] != ':')
         return false;
     if (born > time) /* the clock was put back: it would say so for ever */
         return false;

@@ -245,7 +245,7 @@ static void a_first_replica_is_no_loss(void **state)
     ts_server *server = ts_server_start(NULL), *replica = ts_server_start(NULL);
     rl_client *clients[] = {trusting(ts_server_url(server), RL_TRUST_AUTO), trusting(ts_server_url(server), RL_TRUST_AUTO)};
     (void)state;
-    cycle(clients[0], LONG);
+    ts_equal(rl_client_vouch(clients[0], NULL), RL_OK);
     ts_command(replica, "REPLICAOF 127.0.0.1 %d", ts_server_port(server));
     do
         ts_sleep_ms(250); /* after such a rest a client asks whose data it is */
