@@ -16,6 +16,7 @@ package_there() {
     libhiredis-dev) pkg-config --exists 'hiredis >= 0.14.0' ;;
     libssl-dev) pkg-config --exists 'openssl >= 1.1.1' ;;
     libreadline-dev) [ -e /usr/include/readline/readline.h ] ;;
+    systemtap-sdt-dev) printf '#include <sys/sdt.h>\n' | "${CC:-cc}" -E - ;;
     postgresql) command -v initdb || ls /usr/lib/postgresql/*/bin/initdb ;;
     abigail-tools) command -v abidiff ;;
     debhelper) command -v dh ;;
