@@ -15,6 +15,9 @@
 
 #include <errno.h>
 
+#define CLOCK "*2\r\n$1\r\n1\r\n$1\r\n0\r\n"
+#define CANARY "$23\r\nv1:0123456789abcdef:r:0\r\n"
+
 enum { NODES = 3, SLOTS = 4, MOST_FDS = 512, FIRST_FD = 100, MOST_STEPS = 4000 };
 
 static struct {
@@ -369,7 +372,7 @@ static void read_report(const rl_report *report, bool must_be_whole)
     MUST(count == world.nodes || (count == 0 && !must_be_whole));
     for (size_t i = 0; i < count; i++) {
         MUST(rl_report_node(report, i, &result) == RL_OK);
-        MUST(result.outcome >= RL_NODE_NOT_ASKED && result.outcome <= RL_NODE_PENDING && !strstr(result.node, "secret"));
+        MUST(result.outcome >= RL_NODE_NOT_ASKED && result.outcome <= RL_NODE_GRACE && !strstr(result.node, "secret"));
         for (const char *c = result.text; *c; c++)
             MUST(*c >= ' ' && *c <= '~');
     }
@@ -542,6 +545,10 @@ static void well_formed(int fd)
         ">3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$9\r\nyours 1 t\r\n",
         "*3\r\n:0\r\n:100\r\n:0\r\n",
         ":2\r\n",
+        (CLOCK CANARY), /* trust: a proof, a loss, a new canary, a script's proof */
+        (CLOCK "$-1\r\n"),
+        "$33\r\nv1:0123456789abcdef:r:3+1000 1000\r\n",
+        "$31\r\n1000000 v1:0123456789abcdef:r:0\r\n",
     };
     const char *reply = replies[byte() % (sizeof replies / sizeof *replies)];
 
@@ -556,7 +563,7 @@ static const struct rli_env *env(void)
 /* A connect succeeds, and the handshake with it. */
 static void greet(uint32_t node)
 {
-    static char answers[NODES][256];
+    static char answers[NODES][512];
     static const char ok[] = "+OK\r\n", names[] = "+OK\r\n$18\r\nid=12 addr=1.1.1.1\r\n", hello[] = "%1\r\n+proto\r\n:3\r\n";
     char *to = answers[node];
     int fd = watched[node].fd;
@@ -567,6 +574,11 @@ static void greet(uint32_t node)
     poll_node(node);
     turn();
     to += sprintf(to, "%s%s%s%s", node ? "" : ok, async && env()->queue ? hello : "", node ? "" : ok, names);
+    if (async && env()->trust)
+        to += sprintf(to,
+                      "$8\r\nrun_id:r\r\n$0\r\n\r\n"
+                      "%s" CLOCK,
+                      byte() & 1 ? "$-1\r\n" : CANARY);
     for (unsigned i = 0, scripts = async ? rli_count(env()->scripts) : 0; i < scripts; i++)
         to += sprintf(to, "$1\r\na\r\n");
     deliver(watched[node].fd, answers[node], strlen(answers[node]));
@@ -708,6 +720,7 @@ static void begin(const uint8_t *data, size_t size)
     rl_options_init(&options);
     world.nodes = 1 + byte() % NODES;
     options.queue = world.left && *world.input & 16 ? RL_QUEUE_ON : RL_QUEUE_OFF;
+    options.trust = RL_TRUST_ALL + (world.left ? *world.input >> 5 : 0) % 3;
     options.fence = byte() % 4;
     options.fence_node = world.nodes - 1;
     options.node_timeout_ms = 1 + byte();
