@@ -14,9 +14,13 @@ static rl_client *trusting(const char *urls, uint32_t trust)
 static void cycle(rl_client *client, int64_t ttl_ms)
 {
     rl_lock *lock;
+    int rc;
 
-    ts_equal(rl_acquire(client, "job", ttl_ms, LONG / 2, &lock), RL_OK);
-    (void)!rl_release(lock); /* a short one may be over on a busy machine */
+    do /* a short lease may be over at any time on a busy machine */
+        rc = rl_acquire(client, "job", ttl_ms, LONG / 2, &lock);
+    while (rc == RL_E_TOO_SLOW);
+    ts_equal(rc, RL_OK);
+    (void)!rl_release(lock);
 }
 
 /* The client has just met a holder: its next call that may wait begins at the queue. */
