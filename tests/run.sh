@@ -123,10 +123,10 @@ stage_builds() {
     fi
     build_release
     passed 'release'
-    build without-event -Devent=disabled -Dtls=disabled -Dwerror=true
+    build without-event -Doptimization=0 -Devent=disabled -Dtls=disabled -Dwerror=true
     passed 'without libevent and OpenSSL'
     either_library
-    build open -Dhiredis_private=disabled -Dwerror=true
+    build open -Doptimization=0 -Dhiredis_private=disabled -Dwerror=true
     run_tests open foreign symbols
     run_tests "$main_build" --suite tree
 }
