@@ -154,7 +154,7 @@ for name in "${names[@]}"; do
 done
 wait || true
 
-failed=0
+missed=' (NOT FOUND|COULD NOT BE TRIED)$'
 printf '%-25s %6s  %s\n' bug seed 'what was seen' >"$out/table"
 for name in "${names[@]}"; do
     if [ -e "$out/$name/found" ]; then
@@ -163,7 +163,8 @@ for name in "${names[@]}"; do
         printf '%-25s %6s  %s\n' "$name" - 'COULD NOT BE TRIED'
     fi
 done >>"$out/table"
-failed=$(grep -cE ' (NOT FOUND|COULD NOT BE TRIED)$' "$out/table" || true)
+failed=$(grep -cE "$missed" "$out/table" || true)
 echo "$((${#names[@]} - failed)) of ${#names[@]} bugs found within $most_seeds seeds" >>"$out/table"
 cat "$out/table"
+grep -E "$missed" "$out/table" || true # once more: of a long log only the end is shown
 [ "$failed" = 0 ]
