@@ -65,7 +65,8 @@ def second_try(directory, logbase, arguments, tests):
 
 def show_failure(test):
     lines = [line for line in said(test).splitlines() if not re.match(r"\[( RUN  |  *OK )", line)]
-    print("\n----", test["name"], "said:", *lines[-30:], sep="\n")
+    causes = [line for line in lines[:-30] if re.search(r"ERROR|FAILED|error:", line)]  # what a failed case leaks fills the end
+    print("\n----", test["name"], "said:", *causes[:15], *lines[-30:], sep="\n")
 
 
 def skipped_note(test):

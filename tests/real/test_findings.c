@@ -75,9 +75,13 @@ static void a_cache(void **state)
     value[sizeof value - 1] = '\0';
     for (int i = 0; i < 1200; i++)
         ts_command(server, "SET k%d %s EX 100", i, value);
-    for (int i = 1150; i < 1200; i++) /* room for the locks here, which it would drop, too */
-        ts_command(server, "DEL k%d", i);
+    /* Nearly full, but with megabytes to spare: it would evict the test's own locks first. */
+    ts_command(server, "CONFIG SET maxmemory 0");
+    ts_command(server, "SETRANGE ballast 60000000 x");
+    ts_command(server, "CONFIG SET maxmemory %lld", (long long)ts_info_int(server, "used_memory") / 95 * 100);
+    int64_t evicted = ts_info_int(server, "evicted_keys");
     expect(ts_server_url(server), RL_OK, "1/3 2/3 3/2 4/2 14/2 15/2");
+    ts_equal(ts_info_int(server, "evicted_keys"), evicted);
 }
 
 #define RIGHTS "~rl:* +set +get +del +pttl +pexpire +eval +evalsha +script|load +client|setname +client|info +client|kill +info"
