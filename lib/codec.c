@@ -284,30 +284,56 @@ static size_t read_pair(struct rli_codec *codec, const char *bytes, size_t size)
     return at;
 }
 
+/* ... and of an array of numbers, like the answer to a renewal. */
+static size_t read_numbers(struct rli_codec *codec, const char *bytes, size_t size)
+{
+    int64_t count = 0;
+    size_t at = read_number(bytes, size, '*', &count);
+
+    if (!at || count > RLI_MAX_INTS)
+        return 0;
+    begin_array(codec, (size_t)count);
+    for (int64_t i = 0; i < count; i++) {
+        size_t used = read_number(bytes + at, size - at, ':', &codec->values[i]);
+        if (!used)
+            return 0;
+        at += used;
+    }
+    codec->reply.ints = codec->reply.numbers = (uint32_t)count;
+    return at;
+}
+
+static size_t read_text(struct rli_codec *codec, const char *bytes, size_t size)
+{
+    const char *text;
+    size_t length, used = read_bulk(bytes, size, &text, &length);
+
+    if (used) {
+        codec->reply.type = RLI_BULK;
+        keep_text(codec, text, length);
+    }
+    return used;
+}
+
 bool rli_codec_take(struct rli_codec *codec, const char **bytes, size_t *size, struct rli_reply *ret)
 {
-    struct rli_reply *reply = &codec->reply;
-    const char *text;
-    size_t used, length;
+    int64_t number;
+    size_t used;
 
     if (*size < 4 || rli_codec_partial(codec))
         return false;
     if (*size >= 5 && memcmp(*bytes, "+OK\r\n", 5) == 0) {
         used = 5;
-        reply->type = RLI_STATUS;
-        keep_text(codec, "OK", 2);
-    } else if ((used = read_number(*bytes, *size, ':', &reply->integer))) {
-        reply->type = RLI_INTEGER;
-    } else if ((used = read_bulk(*bytes, *size, &text, &length))) {
-        reply->type = RLI_BULK;
-        keep_text(codec, text, length);
-    } else if (!(used = read_pair(codec, *bytes, *size))) {
-        return false;
+        *ret = (struct rli_reply){.type = RLI_STATUS, .text = "OK", .text_len = 2};
+    } else if ((used = read_number(*bytes, *size, ':', &number))) {
+        *ret = (struct rli_reply){.type = RLI_INTEGER, .integer = number, .text = ""};
+    } else if ((used = read_text(codec, *bytes, *size)) || (used = read_pair(codec, *bytes, *size)) ||
+               (used = read_numbers(codec, *bytes, *size))) {
+        *ret = codec->reply;
     }
     *bytes += used;
     *size -= used;
-    *ret = *reply;
-    return true;
+    return used;
 }
 
 static bool feed(struct rli_codec *codec, const char *bytes, size_t size)

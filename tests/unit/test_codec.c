@@ -570,7 +570,7 @@ static bool is_taken_as_read(const char *bytes, size_t size)
         expect_none(reader, false);
         assert_true(a.type == b.type && a.integer == b.integer && a.text_len == b.text_len);
         assert_true(a.elements == b.elements && a.ints == b.ints && a.numbers == b.numbers);
-        assert_true(!a.text || memcmp(a.text, b.text, a.text_len + 1) == 0);
+        assert_true(!b.text || memcmp(a.text, b.text, a.text_len + 1) == 0);
         assert_true(!a.numbers || memcmp(a.values, b.values, a.numbers * sizeof *a.values) == 0);
     }
     free(copy);
@@ -582,8 +582,15 @@ static bool is_taken_as_read(const char *bytes, size_t size)
 /* Whole, cut, and with every byte in every place. */
 static void usual_replies_need_no_reader(void **state)
 {
-    static const char *const usual[] = {"+OK\r\n",    ":0\r\n",           ":17\r\n",
-                                        "$0\r\n\r\n", "$4\r\n:1\r\n\r\n", "*2\r\n$10\r\n1700000000\r\n$2\r\n42\r\n"};
+    static const char *const usual[] = {"+OK\r\n",
+                                        ":0\r\n",
+                                        ":17\r\n",
+                                        "$0\r\n\r\n",
+                                        "$4\r\n:1\r\n\r\n",
+                                        "*2\r\n$10\r\n1700000000\r\n$2\r\n42\r\n",
+                                        "*0\r\n",
+                                        "*2\r\n:1\r\n:0\r\n",
+                                        "*3\r\n:1\r\n:20\r\n:2\r\n"};
     char bytes[64];
     (void)state;
     for (size_t i = 0; i < sizeof usual / sizeof *usual; i++) {
@@ -597,6 +604,18 @@ static void usual_replies_need_no_reader(void **state)
                 is_taken_as_read(bytes, size + 4);
             }
         }
+    }
+}
+
+static void too_many_numbers_are_left_to_the_reader(void **state)
+{
+    char bytes[8 * RLI_MAX_INTS];
+    (void)state;
+    for (int count = RLI_MAX_INTS; count <= RLI_MAX_INTS + 1; count++) {
+        int size = sprintf(bytes, "*%d\r\n", count);
+        for (int i = 0; i < count; i++)
+            size += sprintf(bytes + size, ":%d\r\n", i);
+        assert_int_equal(is_taken_as_read(bytes, (size_t)size), count == RLI_MAX_INTS);
     }
 }
 
@@ -769,8 +788,10 @@ int main(void)
         cmocka_unit_test(random_streams_do_no_harm),
         cmocka_unit_test(commands_hold_any_bytes),
         cmocka_unit_test(usual_replies_need_no_reader),
+        cmocka_unit_test(too_many_numbers_are_left_to_the_reader),
         cmocka_unit_test(nothing_is_taken_from_inside_a_reply),
         IN_RESP3(usual_replies_need_no_reader),
+        IN_RESP3(too_many_numbers_are_left_to_the_reader),
         IN_RESP3(nothing_is_taken_from_inside_a_reply),
         IN_RESP3(replies_whole),
         IN_RESP3(replies_byte_by_byte),
