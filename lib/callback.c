@@ -40,11 +40,13 @@ void rli_async_ask_for_turn(rl_async *async)
 {
     const struct rli_engine *engine = &async->base.engine;
 
-    if (!async->deferred && (engine->dirty || async->done || async->parted || engine->keep.events || rli_elections_call(engine))) {
-        async->deferred = true;
+    if (async->deferred) /* each turn ends here */
+        return;
+    async->deferred = engine->dirty || async->done || async->parted || engine->keep.events || rli_elections_call(engine);
+    if (async->deferred)
         async->vtable->defer(async->loop);
-    }
-    rli_waker_set(async->base.env.waker, rli_engine_deadline(&async->base.engine));
+    else
+        rli_waker_set(async->base.env.waker, rli_engine_deadline(engine));
 }
 
 static void flush(rl_async *async)
@@ -221,7 +223,6 @@ RLI_HOT void rli_async_turn(rl_async *async)
 {
     if (rli_guard_forked(async->base.env.guard))
         return;
-    async->deferred = false;
     flush(async); /* first: what was not sent yet is not late */
     catch_up(async);
     flush(async);
@@ -231,6 +232,7 @@ RLI_HOT void rli_async_turn(rl_async *async)
         return;
     }
     flush(async);
+    async->deferred = false; /* only now: what the callbacks began is sent, and needs no further turn */
     rli_async_ask_for_turn(async);
 }
 

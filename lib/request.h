@@ -12,8 +12,8 @@
 struct rli_request {
     struct rli_request *next, **link; /* in one of the node's queues */
     void *owner;                      /* the maker's; NULL: the node's own */
-    uint8_t node;
     enum { RLI_REQUEST_IDLE, RLI_REQUEST_WAITING, RLI_REQUEST_OWED } state;
+    uint8_t node;
     bool creates;      /* it may leave a key of ours behind: written once at most, and followed up if its answer is lost (S3.4) */
     bool cleans;       /* it takes such a key away: worth delivering late */
     bool extends;      /* it makes leases longer */
