@@ -23,10 +23,26 @@ static void sift_up(struct rli_heap *heap, size_t at, struct rli_heap_entry entr
     put(heap, at, entry);
 }
 
+/* The children of so many entries that lie side by side. */
+static void prefetch_children(const struct rli_heap *heap, size_t at, size_t entries)
+{
+    if (CHILDREN * (at + entries) + 1 < heap->count)
+        rli_prefetch(&heap->entries[CHILDREN * at + 1], (CHILDREN * entries + 1) * sizeof *heap->entries);
+}
+
+void rli_heap_prefetch(const struct rli_heap *heap, const struct rli_timer *timer)
+{
+    if (!timer->place)
+        return;
+    rli_prefetch(&heap->entries[timer->place - 1], 1);
+    prefetch_children(heap, timer->place - 1, 1);
+}
+
 static void sift_down(struct rli_heap *heap, size_t at, struct rli_heap_entry entry)
 {
     for (size_t first; (first = CHILDREN * at + 1) < heap->count;) {
         size_t end = first + CHILDREN < heap->count ? first + CHILDREN : heap->count, least = first;
+        prefetch_children(heap, first, CHILDREN);
         for (size_t child = first + 1; child < end; child++)
             if (heap->entries[child].at < heap->entries[least].at)
                 least = child;

@@ -31,6 +31,9 @@ void rli_heap_free(struct rli_heap *heap);
 /* Arms, moves or (RLI_NEVER) disarms a timer. */
 void rli_heap_set(struct rli_heap *heap, struct rli_timer *timer, rli_instant at);
 
+/* It is about to be moved (rli_prefetch). */
+void rli_heap_prefetch(const struct rli_heap *heap, const struct rli_timer *timer);
+
 /* When the earliest timer is due, or RLI_NEVER. */
 static inline rli_instant rli_heap_due(const struct rli_heap *heap)
 {

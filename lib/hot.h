@@ -4,11 +4,20 @@
 #ifndef RLI_HOT_H
 #define RLI_HOT_H
 
+#include <stddef.h>
+
 /* One such piece: all that the function calls becomes part of it, but for functions with a mark of their own. A function with a large
  * buffer is a piece by itself, or its callers would keep that on the stack. */
 #define RLI_HOT __attribute__((hot, flatten, noinline))
 
 /* Where that way is left: for a fault, to wait, or for another kind of call. On the declaration that callers see. */
 #define RLI_COLD __attribute__((cold, noinline))
+
+/* Among thousands of locks the next one is in no cache: it is asked for while there is other work to do. */
+static inline void rli_prefetch(const void *object, size_t size)
+{
+    for (size_t at = 0; at < size; at += 64)
+        __builtin_prefetch((const char *)object + at, 1);
+}
 
 #endif

@@ -444,12 +444,22 @@ static int outcome_of(int64_t value)
     return value == 1 ? RL_NODE_YES : value == 0 ? RL_NODE_ABSENT : value == 2 ? RL_NODE_HELD_BY_OTHER : RL_NODE_ERROR;
 }
 
+static void prefetch(const struct rli_keep *keep, const struct rli_round *round)
+{
+    for (uint32_t i = 0; i < round->count; i++)
+        rli_prefetch(round->slots[i].lock, sizeof(rl_lock) + 64);
+    for (uint32_t i = 0; i < round->count; i++)
+        if (rli_count(round->slots[i].yes) + 1 == keep->env->terms.quorum) /* this vote may move its timer */
+            rli_heap_prefetch(&keep->timers, &round->slots[i].lock->timer);
+}
+
 RLI_HOT void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint32_t node, const struct rli_answer *answer,
                            const int64_t *values)
 {
     struct rli_answer mine = *answer;
     rli_instant now = rli_now(); /* at its arrival some may have been held that are over by now */
 
+    prefetch(keep, round);
     round->open &= ~rli_bit(node);
     if (answer->denied)
         part(round);

@@ -17,21 +17,22 @@ rli_instant rli_confirmed(const struct rli_terms *terms, rli_instant sent, rli_s
     return rli_add(sent, ttl - rli_drift(terms, ttl));
 }
 
+/* Nodes are asked at the same instant, so most values are equal, and one of the first few is it. */
 int64_t rli_kth_largest(const int64_t *values, uint32_t n, uint32_t k)
 {
-    int64_t largest[RL_MAX_NODES]; /* the largest so far, in falling order */
-    uint32_t kept = 0;
-
     assert(k >= 1 && k <= n && n <= RL_MAX_NODES);
-    for (uint32_t i = 0; i < n; i++) {
-        uint32_t at = kept < k ? kept++ : k;
-        for (; at > 0 && largest[at - 1] < values[i]; at--)
-            if (at < k)
-                largest[at] = largest[at - 1];
-        if (at < k)
-            largest[at] = values[i];
+    for (uint32_t i = 0; i < n - 1; i++) {
+        uint32_t larger = 0, equal = 0;
+        if (i && values[i] == values[i - 1])
+            continue;
+        for (uint32_t j = 0; j < n; j++) {
+            larger += values[j] > values[i];
+            equal += values[j] == values[i];
+        }
+        if (larger < k && k <= larger + equal)
+            return values[i];
     }
-    return largest[k - 1];
+    return values[n - 1];
 }
 
 rli_instant rli_valid_until(const struct rli_terms *terms, const rli_instant *e)
