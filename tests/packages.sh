@@ -22,6 +22,7 @@ package_there() {
     debhelper) command -v dh ;;
     dpkg-dev) command -v dpkg-buildpackage ;;
     ninja-build) command -v ninja ;;
+    prometheus) command -v promtool ;;
     nftables) command -v nft ;;
     etcd-server) command -v etcd ;;
     gnuplot-nox) command -v gnuplot ;;

@@ -41,7 +41,7 @@ beside_stages=(sim mutations model fuzz) # compute: a second row, beside the oth
 lonely_stages=(bench)                    # measure time: nothing runs beside them
 core_packages=(gcc libc6-dev pkg-config meson ninja-build libhiredis-dev libevent-dev libssl-dev libcmocka-dev redis-server)
 wanted_packages=(liblua5.1-0-dev) # there are skips without them
-all_packages=(systemtap-sdt-dev ccache clang libclang-rt-14-dev g++ make cmake debhelper dpkg-dev lintian abigail-tools patch libreadline-dev valgrind gcovr clang-format strace haproxy nutcracker nftables debootstrap spin sqlite3 postgresql)
+all_packages=(systemtap-sdt-dev ccache clang libclang-rt-14-dev g++ make cmake debhelper dpkg-dev lintian abigail-tools patch libreadline-dev valgrind gcovr clang-format strace haproxy nutcracker nftables debootstrap spin sqlite3 postgresql prometheus)
 # Tests with real servers wait most of the time: three fit on two cores.
 core_suites=(--num-processes 3 --suite unit --suite sim --suite support --suite real --suite event --suite sweeps --suite threads --suite hostile --suite tls --suite tool)
 min_line_coverage=90
