@@ -623,6 +623,7 @@ RL_API RL_CHECK int rl_lock_import_with(rl_client *client, const rl_request *req
                                         rl_report *report, rl_lock **ret_lock);
 
 /* Who holds the lock? Asks all nodes, and changes nothing: one round trip. Not for deciding whether to work: only rl_acquire does that.
+ * A lock that the servers have forgotten looks free, also during their grace period.
  *
  * name, name_len: as in rl_request. report: (may be NULL) for each node who holds it, for how long, the fencing counter, and how many
  *     clients wait (rl_node_result); one that is being passed on to a waiter says so and has no holder. rl_report_format makes it one line.

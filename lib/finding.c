@@ -213,7 +213,7 @@ static const struct {
      "set maxmemory-policy to noeviction, and give the server more memory"},
     {RL_FINDING_MEMORY_FULL, memory_is_full, "# % of maxmemory is in use: if it is full, nobody can take a lock",
      "raise maxmemory, or keep locks on a server of their own"},
-    {RL_FINDING_NOT_DURABLE, has_no_aof, "it does not save its data: a restart forgets locks that are held",
+    {RL_FINDING_NOT_DURABLE, has_no_aof, "appendonly is off: a restart forgets locks that are held",
      "give all clients trust strict; or set appendonly yes and appendfsync always"},
     {RL_FINDING_NOT_DURABLE, syncs_too_late, "appendfsync is not always: a crash may forget the last locks",
      "give all clients trust strict; or set appendfsync to always"},

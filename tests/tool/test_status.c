@@ -126,6 +126,7 @@ static void vouches(void **state)
     ts_equal(ts_dbsize(one), 0); /* to look writes nothing */
     struct tool refused = start("run", "-n", "--set", file, "vouched", "true");
     await_text(&refused, "may have forgotten its holder");
+    await_text(&refused, "redlatch trust --vouch");
     ts_equal(end_of(&refused), 75);
     ts_equal(run_tool("trust", "--set", file), 64);
     ts_equal(run_tool("trust", "--vouch", "--yes", "--set", file), 0);

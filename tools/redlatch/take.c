@@ -149,6 +149,8 @@ static struct refusal refuse(const struct options *options, const char *name, in
         snprintf(refusal.words, sizeof refusal.words, "busy holder=\"%s\" left_ms=%lld", holder->label, (long long)holder->left_ms);
         if (refusal.code)
             say("%s: %s", name, holder_words(holder, words, sizeof words));
+        if (refusal.code && holder->forgotten)
+            say("if you know that no lock is held on these servers, end the wait with: redlatch trust --vouch");
     } else if (rc != RL_CANCELED) {
         refusal.code = say_failure(name, rc, report);
     }
