@@ -19,13 +19,13 @@ static void judge_cycle(struct bench *bench, const struct comparison *comparison
     report_ratio(report, comparison, "ours, no wait / raw, no wait", time_ratio(comparison, OURS_NO_WAIT, RAW_NO_WAIT));
     report_ratio(report, comparison, "ours, no wait / raw", no_wait);
     if (count == 1 && transport == OVER_TCP) {
-        report_goal(report, "P1", AT_MOST, 1.03, 1.10, ratio.median, "cycle on one server: ratio to raw hiredis");
+        report_goal(report, "P1", AT_MOST, 1.03, 1.06, ratio.median, "cycle on one server: ratio to raw hiredis");
         report_goal(report, "P2", AT_MOST, 0.76, NO_GATE, no_wait.median,
                     "release not waited for: ratio to raw hiredis that waits");
     } else if (count == 1) {
         report_goal(report, "P2", AT_MOST, 0.90, NO_GATE, ratio.median, "cycle over a unix socket: ratio to raw hiredis there");
     } else if (count == 5 && transport == OVER_TCP) {
-        report_goal(report, "P4", AT_MOST, 1.03, 1.12, ratio.median, "cycle on five servers: ratio to majority-parallel by hand");
+        report_goal(report, "P4", AT_MOST, 1.03, 1.08, ratio.median, "cycle on five servers: ratio to majority-parallel by hand");
     }
 }
 

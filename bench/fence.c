@@ -39,7 +39,7 @@ static void one_server(struct bench *bench)
     struct spread ratio = time_ratio(&comparison, 1, 0);
     report_ratio(&bench->report, &comparison, "ours, fenced / raw, the same scripts", ratio);
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", time_ratio(&comparison, 1, 2));
-    report_goal(&bench->report, "P3", AT_MOST, 1.03, 1.14, ratio.median,
+    report_goal(&bench->report, "P3", AT_MOST, 1.03, 1.10, ratio.median,
                 "fenced cycle on one server: ratio to raw hiredis, same scripts");
     comparison_free(&comparison);
     raw_blocking_free(raw);
