@@ -37,8 +37,8 @@ stages=(
     'debian13  250 the functional tests in a Debian 13 root, on redis and on valkey'
 )
 plain_stages=(core fleet)
-beside_stages=(sim mutations model fuzz) # compute: a second row, beside the others, which wait most of the time
-lonely_stages=(bench)                    # measure time: nothing runs beside them
+beside_stages=(package sim mutations model fuzz) # compute: a second row, beside the others, which wait most of the time
+lonely_stages=(bench)                            # measure time: nothing runs beside them
 core_packages=(gcc libc6-dev pkg-config meson ninja-build libhiredis-dev libevent-dev libssl-dev libcmocka-dev redis-server)
 wanted_packages=(liblua5.1-0-dev) # there are skips without them
 all_packages=(systemtap-sdt-dev ccache clang libclang-rt-14-dev g++ make cmake debhelper dpkg-dev lintian abigail-tools patch libreadline-dev valgrind gcovr clang-format strace haproxy nutcracker nftables debootstrap spin sqlite3 postgresql prometheus)
