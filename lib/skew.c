@@ -4,10 +4,16 @@
 
 static const rli_span least_step = 2 * RLI_MS, tick = 1000; /* of TIME: a microsecond */
 
+static rli_span drift_in(rli_span span, uint32_t drift_ppm)
+{
+    return span / 1000 * (int64_t)drift_ppm / 1000;
+}
+
 rli_span rli_skew_see(struct rli_skew *skew, uint32_t drift_ppm, rli_instant time, rli_instant asked, rli_instant heard)
 {
-    rli_span low = time - heard, high = time + tick - asked, step = 0;
-    rli_span drift = skew->known ? (heard - skew->at) / 1000 * (int64_t)drift_ppm / 1000 : 0;
+    /* Both are bounds for the instant `heard`, which may be long after the server answered. */
+    rli_span low = time - heard, high = time + tick - asked + drift_in(heard - asked, drift_ppm), step = 0;
+    rli_span drift = skew->known ? drift_in(heard - skew->at, drift_ppm) : 0;
 
     skew->low -= drift;
     skew->high += drift;

@@ -60,12 +60,25 @@ static void a_rate_adds_up(void **state)
     assert_true(seen > 2 * MS);
 }
 
+/* A blocking client may read an answer only at its next call. The clock drifts in that time, too. */
+static void drift_before_an_answer_is_read_is_no_step(void **state)
+{
+    const rli_span pause = 60000 * MS;
+    (void)state;
+    for (int sign = -1; sign <= 1; sign += 2) {
+        struct rli_skew skew = {0};
+        assert_true(rli_skew_see(&skew, PPM, T0, T0, T0 + pause) == 0);
+        assert_true(see(&skew, T0 + pause, sign * pause / 101) == 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(steps_are_seen),
         cmocka_unit_test(a_pause_is_no_step),
         cmocka_unit_test(a_rate_adds_up),
+        cmocka_unit_test(drift_before_an_answer_is_read_is_no_step),
     };
     return cmocka_run_group_tests_name("skew", tests, NULL, NULL);
 }
