@@ -58,6 +58,16 @@ int64_t rli_canary_found_new(const struct rli_canary *canary, uint32_t nodes)
     return born > 0 && servers >= nodes ? born : 0;
 }
 
+/* A client may know only one of the two ids, or care only for the first ("<run id>:"). */
+static bool names_run(const char *ids, size_t length, const char *run, size_t run_len)
+{
+    if (length < run_len)
+        return false;
+    if (memcmp(ids, run, run_len) == 0)
+        return length == run_len || run[run_len - 1] == ':' || ids[run_len] == ':';
+    return length > run_len && ids[length - run_len - 1] == ':' && memcmp(ids + length - run_len, run, run_len) == 0;
+}
+
 bool rli_canary_fits(const struct rli_canary *canary, const char *run, int64_t time, rli_span *ret_age)
 {
     size_t end, from = MARK_LEN + RLI_CANARY_DIGITS + 1, run_len = strlen(run);
@@ -65,9 +75,7 @@ bool rli_canary_fits(const struct rli_canary *canary, const char *run, int64_t t
 
     if (born < 0 || end < from || memcmp(canary->text, mark, MARK_LEN) != 0 || canary->text[from - 1] != ':')
         return false;
-    if (run_len && (end - from < run_len || memcmp(canary->text + from, run, run_len) != 0))
-        return false;
-    if (run_len && end - from > run_len && run[run_len - 1] != ':')
+    if (run_len && !names_run(canary->text + from, end - from, run, run_len))
         return false;
     if (born > time) /* the clock was put back: it would say so for ever */
         return false;

@@ -35,7 +35,10 @@ static void a_canary_is_of_one_run(void **state)
     assert_memory_equal(canary.text, "v1:0123456789abcdef:" RUN ":1700000000500", canary.length);
     assert_true(rli_canary_fits(&canary, RUN, 1700000002000, &age));
     assert_true(age == 1500 * MS);
-    assert_false(rli_canary_fits(&canary, "0123456789abcdef0123456789abcdef01234567", 1700000002000, &age));
+    assert_true(rli_canary_fits(&canary, "0123456789abcdef0123456789abcdef01234567", 1700000002000, &age)); /* half of INFO */
+    assert_true(rli_canary_fits(&canary, strchr(RUN, ':') + 1, 1700000002000, &age));
+    assert_false(rli_canary_fits(&canary, strchr(RUN, ':') + 2, 1700000002000, &age));
+    assert_false(rli_canary_fits(&canary, "0123456789abcdef0123456789abcdef0123456", 1700000002000, &age));
     assert_false(rli_canary_fits(&canary, "another:one", 1700000002000, &age));
     assert_true(rli_canary_fits(&canary, "", 1700000002000, &age)); /* INFO is denied */
     canary = written(RUN, "0");
