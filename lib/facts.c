@@ -56,7 +56,7 @@ static void learn_time(struct rli_facts *facts, const struct rli_reply *reply, r
 {
     rli_span least, most, gained, ahead;
 
-    if (reply->numbers != 2 || reply->values[0] > 1LL << 33)
+    if (reply->type != RLI_ARRAY || reply->numbers != 2 || reply->values[0] > 1LL << 33)
         return;
     least = reply->values[0] * 1000 * RLI_MS + reply->values[1] * 1000 - now;
     most = least + now - sent;
