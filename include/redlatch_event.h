@@ -7,7 +7,7 @@
  *
  * Each call that returned RL_OK has its callback called exactly once, on the base's thread, and never from inside a call of the library
  * (except rl_async_free). A callback may start, cancel and free anything, also the rl_async. After any other result no callback comes. The
- * report lives until the callback returns.
+ * report lives until the callback returns. A callback must return: no longjmp or exception may leave it.
  *
  * The rules of redlatch.h about names, units, growth, fork() and ownership hold here as well. Handles are of the same type:
  * rl_lock_remaining_ms, rl_lock_token, rl_lock_name, rl_lock_touch, rl_lock_stop_renewing, rl_lock_lost_reason and rl_lock_free work on
