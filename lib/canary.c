@@ -5,12 +5,12 @@
 
 #include "redlatch.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-static const rli_span a_moment = 25 * RLI_MS; /* for another client to write the canary of a new server */
-static const rli_span a_rest = 250 * RLI_MS;  /* sooner no server becomes a replica and a master again unseen */
+static const rli_span a_moment = 25 * RLI_MS;     /* for another client to write the canary of a new server */
+static const rli_span clock_lasts = 250 * RLI_MS; /* as the reading that a script's is compared with */
+static const rli_span blind_for = 10000 * RLI_MS; /* until it is tried again whether the canary may be read */
 
 /* ---- Writing it --------------------------------------------------------------------------------------------------------------------- */
 
@@ -164,16 +164,20 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
     struct rli_trusted *trust = &node->trust;
     bool same, known;
 
-    trust->unproved = trust->rested = false;
+    node->conn.master_at = node->begun;
+    trust->retry_at = rli_add(now, blind_for);
+    trust->unproved = false;
     trust->proved_to = 0;
     trust->blind = sight->denied;
-    if (!node->env->trust || trust->blind)
+    if (!node->env->trust)
         return true;
     same = *trust->run && strncmp(sight->run, trust->run, strlen(trust->run)) == 0;
     memcpy(trust->run, sight->run, sizeof trust->run);
     /* A backup or a first replica gives the same data another replication id. Only STRICT waits for that. */
     if (node->env->trust == RLI_TRUST_AUTO && sight->own_data && strchr(trust->run, ':'))
         strchr(trust->run, ':')[1] = '\0';
+    if (trust->blind)
+        return true;
     known = adopt(node, &sight->canary, sight->time);
     if (!known && !same)
         trust->skew.known = false; /* it may be on another machine by now */
@@ -202,22 +206,14 @@ static bool ask(struct rli_node *node, enum rli_question question, struct rli_re
     return true;
 }
 
-/* It is asked whose data it has, if that may have changed without an end to the connection. False: it cannot be now. */
-static bool ask_lineage(struct rli_node *node, rli_instant now)
-{
-    if (!node->trust.rested || node->env->proxy)
-        return true;
-    if (node->trust.lineage.state != RLI_REQUEST_IDLE || !ask(node, RLI_ASK_REPLICATION, &node->trust.lineage, now))
-        return false;
-    node->trust.rested = false;
-    return true;
-}
-
 static bool prove(struct rli_node *node, rli_instant now)
 {
     struct rli_command command;
 
-    if (!ask_lineage(node, now))
+    if (node->conn.outdated)
+        rli_node_log_in(node, now);
+    if (rli_node_has_rested(node, now) && node->trust.lineage.state == RLI_REQUEST_IDLE &&
+        !ask(node, RLI_ASK_REPLICATION, &node->trust.lineage, now))
         return false;
     for (uint32_t i = 0; i < RLI_MOST_PROOFS; i++) {
         if (node->trust.proofs[i].state != RLI_REQUEST_IDLE || node->trust.clocks[i].state != RLI_REQUEST_IDLE)
@@ -242,16 +238,17 @@ void rli_node_ask_first(struct rli_node *node, rli_instant now)
         (void)prove(node, now);
 }
 
-/* Where the canary cannot be read, AUTO works as ALL (D14). */
-static bool is_watched(const struct rli_node *node)
-{
-    return node->env->trust == RLI_TRUST_STRICT || (node->env->trust && !node->trust.blind);
-}
-
 void rli_node_seal(struct rli_node *node, rli_instant now)
 {
-    if (node->trust.unproved && node->state == RLI_NODE_READY)
-        node->trust.unproved = (is_watched(node) || node->trust.granted.first) && !prove(node, now);
+    struct rli_trusted *trust = &node->trust;
+    bool retries;
+
+    if (!trust->unproved || node->state != RLI_NODE_READY)
+        return;
+    retries = trust->blind && trust->retry_at <= now;
+    if (retries)
+        trust->retry_at = rli_add(now, blind_for);
+    trust->unproved = (!trust->blind || retries || trust->granted.first) && !prove(node, now);
 }
 
 static void want_proof(struct rli_node *node)
@@ -264,21 +261,26 @@ static void want_proof(struct rli_node *node)
 bool rli_node_lets_prove(const struct rli_node *node, rli_instant now)
 {
     const struct rli_trusted *trust = &node->trust;
-    return !trust->blind && !trust->rested && !node->conn.canary_apart && trust->skew.known &&
-           now < rli_add(trust->skew.at, a_rest);
+    return !trust->blind && !rli_node_has_rested(node, now) && !node->conn.canary_apart && trust->skew.known &&
+           now < rli_add(trust->skew.at, clock_lasts);
+}
+
+static void hold_back(struct rli_node *node, struct rli_request *request)
+{
+    rli_queue_push(&node->trust.granted, request);
+    request->state = RLI_REQUEST_OWED;
 }
 
 bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, const struct rli_proof *proof)
 {
-    if (!request->creates || !request->life || !is_watched(node))
+    if (!request->creates || !request->life || !rli_node_is_watched(node))
         return false;
     if (request->proves && rli_node_proves(node, proof, request->sent, request->life))
         return false;
     node->conn.canary_apart |= request->proves && !proof->canary;
     if (node->trust.proved_to < request->end)
         want_proof(node);
-    rli_queue_push(&node->trust.granted, request);
-    request->state = RLI_REQUEST_OWED;
+    hold_back(node, request);
     return true;
 }
 
@@ -316,14 +318,7 @@ RLI_COLD static void has_forgotten(struct rli_node *node, const struct rli_reply
 /* The data of another server: only a new connection tells what that means (rli_node_recognizes). */
 RLI_COLD static void read_lineage(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
-    const char *known = strrchr(node->conn.greeting.sight.run, ':'), *data;
-    size_t length = reply->type == RLI_BULK ? rli_field(reply->text, "master_replid", &data) : 0;
-
-    if (node->trust.unproved)
-        *node->dirty |= rli_bit(node->index);
-    if (length && node->env->trust == RLI_TRUST_AUTO && rli_has_own_data(reply->text))
-        return;
-    if (!rli_is_busy(reply) && (!known || !length || (strlen(known + 1) == length && memcmp(known + 1, data, length) == 0)))
+    if (rli_node_read_lineage(node, reply))
         return;
     node->trust.canary.length = 0;
     node->trust.memory = (struct rli_memory){.at = rli_now()};
@@ -369,15 +364,41 @@ RLI_COLD static bool is_elsewhere(const struct rli_node *node, const struct rli_
     return rli_is_moved(reply) && node->trust.granted.first && !node->trust.met;
 }
 
+/* Its user may have got the rights by now. Writing the canary needs more of them: the answer to that decides. */
+RLI_COLD static void try_to_see(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
+{
+    bool told = reply->type != RLI_ERROR && !node->trust.untimed;
+
+    if (told && node->state == RLI_NODE_READY && node->trust.enrolment.state == RLI_REQUEST_IDLE)
+        learn(node, now);
+}
+
+static void count_grants(struct rli_node *node, bool good, rli_instant now)
+{
+    rli_instant heard = rli_max(now, node->trust.skew.at);
+    struct rli_queue granted;
+
+    rli_queue_take(&granted, &node->trust.granted);
+    for (struct rli_request *request; (request = rli_queue_pop(&granted));) {
+        if (!good || rli_node_had_its_data(node, request, heard)) {
+            node->sink->proved(request, good, now);
+            continue;
+        }
+        hold_back(node, request);
+        want_proof(node);
+    }
+}
+
 static void proved(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     bool known = reply->type == RLI_BULK && rli_canary_is(&node->trust.canary, reply->text, reply->text_len);
     bool good = known && !node->trust.stepped && !node->trust.untimed;
-    struct rli_queue granted;
 
-    if (!known && is_elsewhere(node, reply)) {
+    if (node->trust.blind && !node->trust.granted.first) {
+        try_to_see(node, reply, now);
+    } else if (!known && is_elsewhere(node, reply)) {
         node->trust.blind = true;
-        good = !is_watched(node);
+        good = !rli_node_is_watched(node);
     } else if (!known) {
         has_forgotten(node, reply, now);
     } else if (node->trust.stepped) {
@@ -386,9 +407,7 @@ static void proved(struct rli_node *node, const struct rli_reply *reply, rli_ins
     node->trust.stepped = node->trust.untimed = false;
     if (node->trust.unproved) /* there were too many under way */
         *node->dirty |= rli_bit(node->index);
-    rli_queue_take(&granted, &node->trust.granted);
-    for (struct rli_request *request; (request = rli_queue_pop(&granted));)
-        node->sink->proved(request, good, now);
+    count_grants(node, good, now);
 }
 
 bool rli_node_reads_canary(const struct rli_node *node, const struct rli_request *request)
@@ -411,18 +430,13 @@ void rli_node_read_canary(struct rli_node *node, const struct rli_request *reque
         read_clock(node, request, reply);
 }
 
-bool rli_node_has_rested(const struct rli_node *node, rli_instant now)
-{
-    return node->env->trust && rli_add(node->conn.used, a_rest) <= now;
-}
-
 bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life)
 {
     struct rli_trusted *trust = &node->trust;
 
-    if (!is_watched(node))
+    if (!rli_node_is_watched(node))
         return true;
-    if (trust->rested || trust->lineage.state != RLI_REQUEST_IDLE) /* whose data it has is not known yet */
+    if (rli_node_has_rested(node, rli_now()))
         return false;
     if (rli_node_doubts(node, life, asked) || !rli_canary_is(&trust->canary, proof->canary, proof->canary_len))
         return false;
@@ -430,55 +444,8 @@ bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_i
     return !trust->stepped;
 }
 
-/* ---- For those who ask ------------------------------------------------------------------------------------------------------------------ */
-
-bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant now, struct rli_answer *ret)
-{
-    static const char denied[] = "NOPERM: trust STRICT has to read its key redlatch-trust, and TIME";
-    rli_span left;
-
-    if (!life || node->state != RLI_NODE_READY || !is_watched(node))
-        return false;
-    left = rli_grace_left(&node->trust.memory, &node->env->terms, life, now);
-    if (!node->trust.blind && !left)
-        return false;
-    *ret = rli_answer_lost(node->trust.blind ? RL_NODE_ERROR : RL_NODE_GRACE, 0);
-    ret->holder_left = left;
-    ret->denied = node->trust.blind;
-    ret->text = node->trust.blind ? denied : NULL;
-    ret->text_len = node->trust.blind ? sizeof denied - 1 : 0;
-    return true;
-}
-
-bool rli_node_doubts(const struct rli_node *node, rli_span life, rli_instant now)
-{
-    const struct rli_trusted *trust = &node->trust;
-
-    if (!node->env->trust || trust->blind)
-        return false;
-    return !trust->canary.length || rli_grace_left(&trust->memory, &node->env->terms, life, now) > 0;
-}
-
 void rli_node_look_again(struct rli_node *node)
 {
-    if (node->state == RLI_NODE_READY && node->trust.proofs[0].state == RLI_REQUEST_IDLE)
+    if (node->env->trust && node->state == RLI_NODE_READY && node->trust.proofs[0].state == RLI_REQUEST_IDLE)
         want_proof(node);
-}
-
-const char *rli_node_memory(const struct rli_node *node, char text[RLI_MEMORY_TEXT], rli_instant now)
-{
-    static const rli_span worth_telling = 3600 * 1000 * RLI_MS;
-    const struct rli_trusted *trust = &node->trust;
-    rli_span ago = trust->memory.age == RLI_NEVER ? RLI_NEVER : trust->memory.age + rli_until(now, trust->memory.at);
-
-    if (!node->env->trust)
-        return "";
-    if (trust->blind)
-        return "nobody sees when it forgets locks: no GET of redlatch-trust, or no TIME";
-    if (ago < worth_telling) {
-        snprintf(text, RLI_MEMORY_TEXT, "may have forgotten locks %d s ago: new ones with a longer ttl have to wait",
-                 (int)(ago / (1000 * RLI_MS)));
-        return text;
-    }
-    return *node->conn.greeting.sight.run ? "" : "nobody sees when it goes back to an older snapshot: no INFO";
 }

@@ -197,7 +197,8 @@ void rli_node_notice_misplaced(struct rli_node *node, const struct rli_reply *re
 {
     bool loading = rli_is_loading(reply);
 
-    node->trust.rested |= node->env->trust && rli_is_misplaced(reply);
+    if (rli_is_misplaced(reply))
+        node->conn.master_at = RLI_GONE;
     if (!loading)
         node->loading_since = RLI_NEVER;
     else if (node->loading_since == RLI_NEVER)

@@ -58,7 +58,6 @@ RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_requ
 {
     struct rli_command command;
 
-    node->trust.rested |= rli_node_has_rested(node, now);
     if (node->conn.outdated)
         rli_node_log_in(node, now);
     if (request->listens && !rli_node_listen(node, now))

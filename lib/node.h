@@ -47,6 +47,8 @@ struct rli_connection { /* zeroed when it ends */
     bool outdated;          /* the credentials have changed since it was made ... */
     bool logging_in;        /* ... and AUTH was sent */
     bool hushed;            /* greeted without HELLO, to which there was no answer before */
+    rli_instant master_at;  /* it was a master with its own data then, or later (lineage.c) ... */
+    uint64_t lineage_to;    /* ... and has said so behind that much of the stream */
     bool canary_apart;      /* scripts about locks cannot read the canary: it lies in another hash slot */
     rli_instant leave_by;   /* misplaced, and nothing that it grants counts: ended then, whatever is owed; else 0 */
     bool misplaced;         /* its server says that the master is elsewhere: to be ended once nothing is owed */
@@ -61,7 +63,8 @@ struct rli_trusted {          /* what is known of the server's memory (canary.c)
     int64_t new_since;     /* the first one took the server for new, at that time of its clock; else 0 */
     bool unborn;           /* the one that is there is younger than the clock allows: to be replaced */
     bool bare;             /* it is greeted, and has none: what that means the others tell */
-    bool blind;            /* we may not read it */
+    bool blind;            /* we may not read it ... */
+    rli_instant retry_at;  /* ... and try that again then */
     char run[RLI_MAX_RUN]; /* what its canary has to name, since the last connection was made */
     struct rli_skew skew;
     bool stepped;             /* its clock was put forward: that has ended leases early ... */
@@ -72,8 +75,7 @@ struct rli_trusted {          /* what is known of the server's memory (canary.c)
     struct rli_queue granted; /* until the next proof */
     struct rli_request clocks[RLI_MOST_PROOFS], proofs[RLI_MOST_PROOFS]; /* TIME, GET */
     struct rli_request enrolment;
-    bool rested; /* nobody looked for a while: it may have been another server's replica meanwhile, and have that one's data */
-    struct rli_request lineage; /* INFO replication: was it? */
+    struct rli_request lineage; /* INFO replication */
 };
 
 struct rli_node {
@@ -142,8 +144,11 @@ bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant 
 bool rli_node_doubts(const struct rli_node *node, rli_span life, rli_instant now);
 /* It has given a lock that lives for `life` to a waiter of ours, who had asked for it at that instant. Did it know then that the lock was free? */
 RLI_COLD bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_instant asked, rli_span life);
-/* It was not asked for that reason, which may be over by now: somebody may have vouched for it. */
+/* It was not asked for that reason, which may be over by now: somebody may have vouched for it, or given us rights. */
 RLI_COLD void rli_node_look_again(struct rli_node *node);
+
+/* It has carried out that request, which no replica would. */
+void rli_node_has_written(struct rli_node *node, const struct rli_request *request, rli_instant now);
 
 /* The client is about to end: a loss that it has seen is written down now, so that the grace period begins. */
 void rli_node_hurry(struct rli_node *node, rli_instant now);

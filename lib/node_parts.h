@@ -58,8 +58,6 @@ RLI_COLD void rli_node_enrolled(struct rli_node *node, const struct rli_reply *r
 void rli_node_enrol_bare(struct rli_node *node, rli_instant now); /* it was not found to be new in time */
 /* A node of the client has got to the end of connecting, or failed. */
 void rli_node_compare(struct rli_node *node, rli_instant now);
-/* Was its connection idle for so long that it may have been another server's meanwhile? */
-bool rli_node_has_rested(const struct rli_node *node, rli_instant now);
 /* Is it enough for now that a script reads the canary and the clock when it takes a lock? */
 RLI_COLD bool rli_node_lets_prove(const struct rli_node *node, rli_instant now);
 /* In front of what extends locks: where they are found to be gone, it is known whether they were forgotten. */
@@ -67,6 +65,20 @@ RLI_COLD void rli_node_ask_first(struct rli_node *node, rli_instant now);
 /* Is it one of the node's own requests for the canary? Then this is told of the answer. */
 bool rli_node_reads_canary(const struct rli_node *node, const struct rli_request *request);
 void rli_node_read_canary(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply, rli_instant now);
+
+/* ---- grace.c ----------------------------------------------------------------------------------------------------------------------------- */
+
+/* Do its grants need a proof? Where the canary cannot be read, AUTO works as ALL (D14). */
+bool rli_node_is_watched(const struct rli_node *node);
+
+/* ---- lineage.c --------------------------------------------------------------------------------------------------------------------------- */
+
+/* Is it time to ask whose data it has? */
+bool rli_node_has_rested(const struct rli_node *node, rli_instant now);
+/* The answer to that. False: it may be another server's. */
+bool rli_node_read_lineage(struct rli_node *node, const struct rli_reply *reply);
+/* Is it known to have had its own when it carried out that request, which was before now? */
+bool rli_node_had_its_data(const struct rli_node *node, const struct rli_request *request, rli_instant now);
 
 /* ---- close.c -------------------------------------------------------------------------------------------------------------------------- */
 

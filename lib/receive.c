@@ -107,7 +107,6 @@ RLI_HOT void rli_node_received(struct rli_node *node, const char *bytes, size_t 
 {
     struct rli_reply reply;
 
-    node->trust.rested |= rli_node_has_rested(node, now);
     node->conn.heard = node->conn.used = now;
     while (size && wants_replies(node)) {
         if (!rli_codec_take(node->conn.codec, &bytes, &size, &reply)) {

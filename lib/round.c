@@ -353,7 +353,7 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         round->open &= ~rli_bit(i);
         refused |= rli_bit(i);
         rounds->nodes[i].counts.requests[why.outcome]++;
-        if (why.outcome == RL_NODE_GRACE)
+        if (why.outcome == RL_NODE_GRACE || why.outcome == RL_NODE_ERROR)
             rli_node_look_again(&rounds->nodes[i]);
     }
     return refused;

@@ -300,6 +300,8 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
         answer.outcome = RL_NODE_ERROR;
     if (round->kind == RLI_EXTEND && doubt(request, &answer))
         return;
+    if (answer.outcome == RL_NODE_YES && (request->creates || round->kind == RLI_RELEASE))
+        rli_node_has_written(node, request, now);
     if (answer.outcome == RL_NODE_YES && rli_node_awaits_proof(node, request, &proof))
         request->fence = answer.fence;
     else

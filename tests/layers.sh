@@ -16,7 +16,7 @@ awk -v edges="$edges" '
 BEGIN {
     # A module is a file.c with its file.h. These are parts of one that has another name:
     module["codec_check.c"] = module["codec_table.h"] = "codec"
-    module["connect.c"] = module["receive.c"] = module["listen.c"] = module["login.c"] = module["canary.c"] = module["close.c"] = module["node_parts.h"] = "node"
+    module["connect.c"] = module["receive.c"] = module["listen.c"] = module["login.c"] = module["canary.c"] = module["grace.c"] = module["lineage.c"] = module["close.c"] = module["node_parts.h"] = "node"
     module["place.c"] = module["place.h"] = module["acquire_parts.h"] = "acquire"
     module["errand.c"] = module["command_parts.h"] = "command"
     module["no_tls.c"] = "tls"

@@ -320,6 +320,22 @@ static void an_answer_too_many_ends_the_greeting(void **state)
     net_stop(&net);
 }
 
+static void new_credentials_may_read_it(void **state)
+{
+    ts_server *server = ts_server_start(NULL);
+    int rc = RL_E_AUTH;
+    (void)state;
+    ts_command(server, "ACL SETUSER full on >pw ~* +@all");
+    ts_command(server, "ACL SETUSER default -time");
+    rl_client *client = trusting(ts_server_url(server), RL_TRUST_STRICT);
+    ts_equal(refused(client, "job", TTL, 0, NULL), RL_E_AUTH);
+    ts_equal(rl_client_set_credentials(client, "full", "pw"), RL_OK);
+    for (int64_t end = ts_mono_ms() + SOON; rc != RL_OK && !ts_is_past(end); ts_sleep_ms(20))
+        rc = refused(client, "job", TTL, 0, NULL);
+    ts_equal(rc, RL_OK);
+    rl_client_free(client);
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -376,6 +392,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(new_credentials_may_read_it),
         REAL_TEST(an_answer_too_many_ends_the_greeting),
         REAL_TEST(a_server_that_is_loading_is_not_new),
         REAL_TEST(a_busy_connection_is_made_anew),

@@ -467,25 +467,35 @@ static void a_replica_is_promoted(void **state)
 }
 
 /* It takes the data of a former replica, canary and all, and is a master again, while the connections stay. */
-static void a_server_takes_old_data(void **state)
+static void take_old_data(bool looks)
 {
     ts_servers pair;
     rl_client *holder, *other;
     rl_lock *held;
-    (void)state;
     start_pair(&pair);
     holder = client_that_trusts(ts_server_url(pair.at[0]), RL_TRUST_AUTO);
     other = client_that_trusts(ts_server_url(pair.at[0]), RL_TRUST_AUTO);
     warm_up(other);
     copy_data(pair.at[0], pair.at[1]);
     held = won(holder, 4 * TTL, NULL, 0);
-    copy_data(pair.at[1], pair.at[0]);
+    ts_equal(refused(other, "job", TTL, 0, NULL), RL_BUSY);
+    ts_command(pair.at[0], "REPLICAOF 127.0.0.1 %d", ts_server_port(pair.at[1]));
+    for (int64_t end = ts_mono_ms() + 500; ts_mono_ms() < end || !has_synced(pair.at[0]); ts_sleep_ms(20))
+        if (looks) /* a replica answers that like a master */
+            (void)!rl_inspect(other, "job", 3, NULL);
+    ts_command(pair.at[0], "REPLICAOF NO ONE");
     ts_check(!ts_exists(pair.at[0], "rl:job") && ts_exists(pair.at[0], "rl:redlatch-trust"), "it has other data");
-    ts_sleep_ms(250); /* sooner, the client would have met the replica */
     expect_no_second(other, held, 4 * TTL);
     rl_client_free(holder);
     rl_client_free(other);
     ts_servers_stop(&pair);
+}
+
+static void a_server_takes_old_data(void **state)
+{
+    (void)state;
+    take_old_data(false);
+    take_old_data(true);
 }
 
 /* ---- Canaries that nobody wrote ------------------------------------------------------------------------------------------------ */

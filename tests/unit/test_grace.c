@@ -256,6 +256,83 @@ static void a_split_vote_waits_no_longer(void **state)
     end();
 }
 
+/* ---- Servers that take another's data while the connection stays ---------------------------------------------------------------------------- */
+
+static void begin_with_lineage(void)
+{
+    begin_trusting(1, RL_TRUST_AUTO);
+    net.servers[0].data = 1;
+    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+}
+
+/* A replica would say the same to each of these releases. */
+static void answers_that_wrote_nothing_prove_nothing(void **state)
+{
+    rl_lock *locks[4];
+    (void)state;
+    begin_with_lineage();
+    for (int i = 0; i < 4; i++) {
+        locks[i] = hold("b", TTL);
+        find_key(&net.servers[0], "b", 1, false)->expires = 0;
+    }
+    for (int i = 0; i < 4; i++) {
+        pass(200 * MS);
+        assert_int_equal(let_go(locks[i]), RL_LOST);
+    }
+    net.servers[0].data++;
+    assert_int_equal(try_now("a"), RL_BUSY);
+    end();
+}
+
+/* It was a master when the request left. That says nothing of when the request arrived. */
+static void a_slow_grant_is_asked_about(void **state)
+{
+    rl_options options = test_options();
+    (void)state;
+    options.trust = RL_TRUST_AUTO;
+    options.node_timeout_ms = 2000;
+    for (int other = 0; other < 2; other++) {
+        begin_with(1, &options);
+        net.servers[0].data = 1;
+        assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+        net.servers[0].deaf = true;
+        struct rli_op *op = start_acquire("a", 10 * TTL, 0);
+        pass(600 * MS);
+        net.servers[0].data += other;
+        net.servers[0].deaf = false;
+        pass(SOON * MS);
+        assert_int_equal(take(op, NULL), other ? RL_BUSY : RL_OK);
+        end();
+    }
+}
+
+static void a_server_that_keeps_writing_is_not_asked(void **state)
+{
+    (void)state;
+    begin_with_lineage();
+    net.servers[0].infos = 0;
+    for (int i = 0; i < 10; i++) {
+        rl_lock *lock = hold("a", TTL);
+        pass(200 * MS);
+        assert_int_equal(let_go(lock), RL_OK);
+        pass(200 * MS);
+    }
+    assert_int_equal(net.servers[0].infos, 0);
+    end();
+}
+
+static void a_server_that_was_met_as_a_replica_is_asked_at_once(void **state)
+{
+    (void)state;
+    begin_with_lineage();
+    net.servers[0].says = "-READONLY You can't write against a read only replica.\r\n";
+    assert_int_equal(try_now("a"), RL_E_NO_QUORUM);
+    net.servers[0].says = NULL;
+    net.servers[0].data++;
+    assert_int_equal(try_now("a"), RL_BUSY);
+    end();
+}
+
 /* ---- Those who hold locks ---------------------------------------------------------------------------------------------------------------- */
 
 /* G3, G4. */
@@ -453,6 +530,18 @@ static void a_script_tells_of_a_step(void **state)
     end();
 }
 
+/* Whoever waited in silence does not know whose data the server has by now. */
+static void a_gift_after_a_silence_is_asked_about(void **state)
+{
+    (void)state;
+    begin_known(1);
+    pass(200 * MS);
+    assert_true(proves(fake.now, 0));
+    pass(100 * MS);
+    assert_false(proves(fake.now, 0));
+    end();
+}
+
 /* model/handover.pml has how two would come to hold it. */
 static void a_gift_of_the_grace_period_never_counts(void **state)
 {
@@ -521,6 +610,24 @@ static void the_canary_is_denied(void **state)
     }
 }
 
+/* The user is given the right later, and the connection stays. */
+static void the_canary_is_allowed_later(void **state)
+{
+    (void)state;
+    for (uint32_t trust = RL_TRUST_AUTO; trust <= RL_TRUST_STRICT; trust++) {
+        begin_trusting(1, trust);
+        for (int i = 0; i < 4; i++) {
+            net.servers[0].hides_canary = i < 3;
+            assert_int_equal(try_now("a"), trust == RL_TRUST_AUTO ? RL_OK : RL_E_AUTH);
+            pass(11000 * MS);
+        }
+        assert_int_equal(try_now("a"), RL_OK);
+        lose_keys(&net.servers[0]);
+        assert_int_equal(try_now("a"), RL_BUSY);
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -551,6 +658,12 @@ int main(void)
         cmocka_unit_test(somebody_vouches),
         cmocka_unit_test(somebody_else_vouches),
         cmocka_unit_test(the_canary_is_denied),
+        cmocka_unit_test(the_canary_is_allowed_later),
+        cmocka_unit_test(answers_that_wrote_nothing_prove_nothing),
+        cmocka_unit_test(a_slow_grant_is_asked_about),
+        cmocka_unit_test(a_server_that_keeps_writing_is_not_asked),
+        cmocka_unit_test(a_server_that_was_met_as_a_replica_is_asked_at_once),
+        cmocka_unit_test(a_gift_after_a_silence_is_asked_about),
     };
     return cmocka_run_group_tests_name("grace", tests, NULL, NULL);
 }

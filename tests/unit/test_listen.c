@@ -136,23 +136,6 @@ static void words_stand_between_answers(void **state)
     end();
 }
 
-/* Whoever waited in silence does not know whose data the server has by now, though it is the server that speaks first. */
-static void a_word_ends_a_silence(void **state)
-{
-    (void)state;
-    for (int ms = 200; ms <= 300; ms += 100) {
-        begin_listener();
-        wait_for("a");
-        receive(SUBSCRIBED ":1\r\n");
-        alone.env.trust = RLI_TRUST_AUTO;
-        pass(ms * MS);
-        receive(SAID(4, "go 1"));
-        assert_int_equal(alone.node.trust.rested, ms == 300);
-        alone.env.trust = RLI_TRUST_ALL;
-        end();
-    }
-}
-
 /* What is no word of ours, or not said on a channel, is passed over. */
 static void other_pushes_are_passed_over(void **state)
 {
@@ -399,7 +382,6 @@ int main(void)
         cmocka_unit_test(a_place_may_wait_for_the_connection),
         cmocka_unit_test(a_server_is_told_what_library_this_is),
         cmocka_unit_test(words_stand_between_answers),
-        cmocka_unit_test(a_word_ends_a_silence),
         cmocka_unit_test(other_pushes_are_passed_over),
         cmocka_unit_test(without_resp3_there_is_no_channel),
         cmocka_unit_test(hello_may_end_the_connection),
