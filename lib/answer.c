@@ -330,6 +330,12 @@ bool rli_has_own_data(const char *info)
     return length && strspn(before, "0") == length && rli_field(info, "role", &role) && *role == 'm';
 }
 
+bool rli_is_replica(const char *info)
+{
+    const char *role;
+    return rli_field(info, "role", &role) && *role == 's'; /* slave */
+}
+
 size_t rli_client_address(const char *info, const char **ret_address)
 {
     static const char *const next[] = {" laddr=", " fd="}; /* the field behind it, since and before 6.2 */

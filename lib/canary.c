@@ -164,7 +164,7 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
     struct rli_trusted *trust = &node->trust;
     bool same, known;
 
-    node->conn.master_at = node->begun;
+    node->conn.master_at = sight->replica ? RLI_GONE : node->begun;
     trust->retry_at = rli_add(now, blind_for);
     trust->unproved = false;
     trust->proved_to = 0;
@@ -234,6 +234,7 @@ void rli_node_ask_first(struct rli_node *node, rli_instant now)
 {
     bool just_asked = node->trust.proved_to == node->conn.written && node->conn.written > node->conn.gone;
 
+    node->trust.unproved |= node->trust.blind; /* it may be time to try again */
     if (!just_asked && !node->trust.blind)
         (void)prove(node, now);
 }
@@ -368,9 +369,16 @@ RLI_COLD static bool is_elsewhere(const struct rli_node *node, const struct rli_
 RLI_COLD static void try_to_see(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     bool told = reply->type != RLI_ERROR && !node->trust.untimed;
+    struct rli_canary found = {0};
 
-    if (told && node->state == RLI_NODE_READY && node->trust.enrolment.state == RLI_REQUEST_IDLE)
+    if (!told || node->state != RLI_NODE_READY || node->trust.enrolment.state != RLI_REQUEST_IDLE)
+        return;
+    if (reply->type == RLI_BULK)
+        found = rli_canary_read(reply->text, reply->text_len);
+    if (is_of(&found, node->trust.run))
         learn(node, now);
+    else
+        enrol(node, &found, false, now);
 }
 
 static void count_grants(struct rli_node *node, bool good, rli_instant now)

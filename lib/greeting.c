@@ -111,6 +111,7 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, ui
     if (reply->type != RLI_BULK)
         return;
     length = rli_field(reply->text, what == GREET_RUN ? "run_id" : "master_replid", &id);
+    sight->replica = what == GREET_DATA && rli_is_replica(reply->text);
     sight->own_data = what == GREET_DATA && rli_has_own_data(reply->text);
     if (!length || length > room)
         return;

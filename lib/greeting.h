@@ -22,9 +22,10 @@ struct rli_peer { /* a connection of ours, as the server knows it */
 struct rli_sight {
     char run[RLI_MAX_RUN]; /* ids of its run and its data */
     struct rli_canary canary;
-    int64_t time;  /* of its clock, in ms */
-    bool denied;   /* we may not read that */
-    bool unread;   /* it may have a canary, but does not say now */
+    int64_t time; /* of its clock, in ms */
+    bool denied;  /* we may not read that */
+    bool unread;  /* it may have a canary, but does not say now */
+    bool replica;
     bool own_data; /* as far as it knows, it has not been a replica */
 };
 

@@ -38,7 +38,8 @@ bool rli_node_read_lineage(struct rli_node *node, const struct rli_reply *reply)
     known = known ? known + 1 : run;
     if (rli_is_busy(reply) || (!same && (strlen(known) != length || memcmp(known, data, length) != 0)))
         return false;
-    node->conn.master_at = node->trust.lineage.sent;
+    /* A replica keeps its id until the other's data has come, which may be at any moment. */
+    node->conn.master_at = length && rli_is_replica(reply->text) ? RLI_GONE : node->trust.lineage.sent;
     node->conn.lineage_to = node->trust.lineage.end;
     return true;
 }

@@ -159,8 +159,7 @@ RLI_COLD static void learn(struct rli_node *node, const struct rli_round *round,
 {
     enum rli_kind kind = round->kind;
     rli_instant sent = round->requests[node->index].sent;
-    const char *text = reply->type == RLI_BULK ? reply->text : "", *role;
-    size_t length;
+    const char *text = reply->type == RLI_BULK ? reply->text : "";
 
     if (kind == RLI_TRY_QUEUE) /* an error: not even the keys may be named */
         snprintf(node->denied, sizeof node->denied, "%s", reply->type == RLI_ERROR ? "keys {...}:queue" : text);
@@ -173,8 +172,7 @@ RLI_COLD static void learn(struct rli_node *node, const struct rli_round *round,
     if (kind != RLI_ASK || round->question != RLI_ASK_REPLICATION)
         return;
     learn_id(node->data_id, sizeof node->data_id, text, "master_replid");
-    length = rli_field(text, "role", &role);
-    node->replica = length && role[0] == 's'; /* slave */
+    node->replica = rli_is_replica(text);
 }
 
 /* What the answer to a request for a place says of whether the node keeps a queue for us. */

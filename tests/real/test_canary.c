@@ -336,6 +336,22 @@ static void new_credentials_may_read_it(void **state)
     rl_client_free(client);
 }
 
+/* New credentials make it try again at once. */
+static void who_may_not_replace_it_goes_on_without(void **state)
+{
+    ts_server *server = ts_server_start(NULL);
+    (void)state;
+    ts_command(server, "SET rl:redlatch-trust v1:0123456789abcdef:another-run:0");
+    if (ts_reply(server, "ACL SETUSER default -set %s", "(+set ~rl:job)")->type == REDIS_REPLY_ERROR)
+        skip(); /* before Redis 7 */
+    rl_client *client = trusting(ts_server_url(server), RL_TRUST_AUTO);
+    for (int i = 0; i < 4; i++) {
+        ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+        ts_equal(rl_client_set_credentials(client, "default", "any"), RL_OK);
+    }
+    rl_client_free(client);
+}
+
 /* ---- Beside fences and queues ---------------------------------------------------------------------------------------------------- */
 
 /* The designated server mints in its grace period, too: the others grant the lock, and the token follows the clock. */
@@ -392,6 +408,7 @@ int main(void)
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
         REAL_TEST(clients_come_to_agree),
+        REAL_TEST(who_may_not_replace_it_goes_on_without),
         REAL_TEST(new_credentials_may_read_it),
         REAL_TEST(an_answer_too_many_ends_the_greeting),
         REAL_TEST(a_server_that_is_loading_is_not_new),

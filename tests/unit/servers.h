@@ -49,6 +49,7 @@ struct server {
     const char *faulty_key;      /* its renewal comes to an error of its own */
     int run;                     /* how often it was started again */
     int data;                    /* its replication id; 0: it tells none */
+    bool replica;                /* it says so with that id */
     int infos;                   /* how often it was asked for that, or its run */
     rli_span ahead;              /* of its clock */
     bool hides_canary;           /* the user may not read that key */
@@ -492,7 +493,7 @@ static inline void serve_command(struct server *s, struct conn *c, const ts_word
         int length = snprintf(text, sizeof text, "# Server\r\nrun_id:run-%d", (int)(s - net.servers));
         snprintf(text + length, sizeof text - (size_t)length, s->run ? "-%d\r\n" : "\r\n", s->run);
         if (s->data)
-            sprintf(strchr(text, '\0'), "master_replid:%d\r\n", s->data);
+            sprintf(strchr(text, '\0'), "role:%s\r\nmaster_replid:%d\r\n", s->replica ? "slave" : "master", s->data);
         s->infos++;
         answer_text(c, text);
     } else if (ts_resp_is(w, "TIME")) {

@@ -321,16 +321,47 @@ static void a_server_that_keeps_writing_is_not_asked(void **state)
     end();
 }
 
+/* A replica keeps its id until the other's data has come. After a pause it is asked for that id, too. */
 static void a_server_that_was_met_as_a_replica_is_asked_at_once(void **state)
 {
     (void)state;
-    begin_with_lineage();
-    net.servers[0].says = "-READONLY You can't write against a read only replica.\r\n";
-    assert_int_equal(try_now("a"), RL_E_NO_QUORUM);
-    net.servers[0].says = NULL;
-    net.servers[0].data++;
-    assert_int_equal(try_now("a"), RL_BUSY);
-    end();
+    for (int pause = 0; pause <= 300; pause += 300) {
+        begin_with_lineage();
+        pass(pause * MS);
+        net.servers[0].replica = true;
+        net.servers[0].says = "-READONLY You can't write against a read only replica.\r\n";
+        assert_int_equal(try_now("a"), RL_E_NO_QUORUM);
+        net.servers[0].says = NULL;
+        net.servers[0].replica = false;
+        net.servers[0].data++;
+        assert_int_equal(try_now("a"), RL_BUSY);
+        end();
+    }
+}
+
+/* The extension writes nothing, so only INFO tells: that of the greeting, or that after a pause. */
+static void a_replica_with_its_old_id_is_no_master(void **state)
+{
+    (void)state;
+    for (int greeted = 0; greeted < 2; greeted++) {
+        begin_with_lineage();
+        rl_lock *lock = hold("b", 10 * TTL);
+        pass(300 * MS);
+        net.servers[0].replica = true;
+        if (greeted) {
+            restart(0, false);
+            net.servers[0].run--; /* only the connection has ended */
+            settle();
+        }
+        struct rli_op *op = start_extend(lock, TTL);
+        settle();
+        assert_int_equal(take(op, NULL), RL_OK);
+        net.servers[0].replica = false;
+        net.servers[0].data++;
+        assert_int_equal(try_now("a"), RL_BUSY);
+        drop(lock);
+        end();
+    }
 }
 
 /* ---- Those who hold locks ---------------------------------------------------------------------------------------------------------------- */
@@ -628,6 +659,26 @@ static void the_canary_is_allowed_later(void **state)
     }
 }
 
+/* ... while the client does nothing but extend. */
+static void a_holder_is_allowed_it_later(void **state)
+{
+    (void)state;
+    begin_trusting(1, RL_TRUST_AUTO);
+    net.servers[0].hides_canary = true;
+    rl_lock *lock = hold("a", 30 * TTL);
+    net.servers[0].hides_canary = false;
+    for (int flushed = 0; flushed < 2; flushed++) {
+        pass(11000 * MS);
+        if (flushed)
+            lose_keys(&net.servers[0]);
+        struct rli_op *op = start_extend(lock, 30 * TTL);
+        settle();
+        assert_int_equal(take(op, NULL), RL_OK);
+    }
+    drop(lock);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -659,6 +710,8 @@ int main(void)
         cmocka_unit_test(somebody_else_vouches),
         cmocka_unit_test(the_canary_is_denied),
         cmocka_unit_test(the_canary_is_allowed_later),
+        cmocka_unit_test(a_holder_is_allowed_it_later),
+        cmocka_unit_test(a_replica_with_its_old_id_is_no_master),
         cmocka_unit_test(answers_that_wrote_nothing_prove_nothing),
         cmocka_unit_test(a_slow_grant_is_asked_about),
         cmocka_unit_test(a_server_that_keeps_writing_is_not_asked),
