@@ -278,6 +278,8 @@ def document(report):
     yield "|---|---|---|---|"
     for line in report["goals"]:
         yield f"| {line['id']} | {line['goal']} | {number(line['measured'])} | {line['verdict']} |"
+    yield ""
+    yield "Why a hand-off on five servers takes more commands: [bench/PROFILE.md](../bench/PROFILE.md#where-other-goals-fall-short)."
 
 
 def plot(report, folder):
