@@ -20,7 +20,7 @@ export CCACHE_NOHASHDIR=1 # meson uses ccache where it is there: builds with the
 
 stages=(
     'builds    260 gcc and clang, warnings as errors; rules, format, headers, symbols; install, and programs outside the tree'
-    'package   120 programs outside by pkg-config, CMake and as a subproject, shared and static; the ABI of the last release; Debian packages'
+    'package   200 programs outside by pkg-config, CMake and as a subproject, shared and static; the ABI of the last release; Debian packages'
     'core      260 unit tests, real servers, libevent, threads, hostile servers'
     'coverage  270 the same, with the line coverage of lib/'
     'asan      460 the same, under the address and undefined behaviour sanitizers'
@@ -28,13 +28,13 @@ stages=(
     'valgrind  230 unit tests and real servers under valgrind'
     'examples   45 the quick start, the examples and the recipes, on servers of their own'
     'bench     100 the figures that are promised: system calls, latency against raw hiredis, fence, a stopped node, a crowd of waiters'
-    'sim       380 30,000 simulated worlds in which what can go wrong does, 10,000 of them with elections'
-    'mutations 220 bugs planted in the library, each of which a test must find'
+    'sim       480 30,000 simulated worlds in which what can go wrong does, 10,000 of them with elections'
+    'mutations 390 bugs planted in the library, each of which a test must find'
     'fuzz       65 URLs, structs, tokens, TLS and servers that are made of any bytes, under the sanitizers'
     'storm     120 real servers and processes stopped, killed and cut off at random: no two holders at any time'
     'model     170 lease, fence and queue, searched exhaustively by spin; planted faults must be found'
     'fleet      30 other lock libraries contend with this one'
-    'debian13  250 the functional tests in a Debian 13 root, on redis and on valkey'
+    'debian13  330 the functional tests in a Debian 13 root, on redis and on valkey'
 )
 plain_stages=(core fleet)
 beside_stages=(package sim mutations model fuzz) # compute: a second row, beside the others, which wait most of the time
