@@ -82,8 +82,7 @@ void ts_sleep_ms(int64_t ms)
     }
 }
 
-/* For how long so far some task waited for a processor, in ms; 0 where the kernel does not tell. Safe in a signal's handler. */
-static int64_t pressure_ms(void)
+int64_t ts_pressure_ms(void)
 {
     char text[128];
     int fd = open("/proc/pressure/cpu", O_RDONLY | O_CLOEXEC);
@@ -104,7 +103,7 @@ static int64_t pressure_before_ms;
 
 int64_t ts_held_up_ms(void)
 {
-    int64_t ms = pressure_ms() - pressure_before_ms;
+    int64_t ms = ts_pressure_ms() - pressure_before_ms;
     return ms < 0 ? 0 : ms > TS_MOST_HELD_UP_MS ? TS_MOST_HELD_UP_MS : ms;
 }
 
@@ -357,7 +356,7 @@ int ts_setup(void **state)
     memset(open_before, 0, sizeof open_before);
     fds_before = count_numbers("/proc/self/fd", true, open_before);
     cleanups_before = cleanup_count;
-    pressure_before_ms = pressure_ms();
+    pressure_before_ms = ts_pressure_ms();
     ts_time_limit(TS_DEFAULT_LIMIT_S);
     return 0;
 }

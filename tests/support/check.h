@@ -101,6 +101,8 @@ void ts_sleep_ms(int64_t ms);
  * to anything that the test measures. At most TS_MOST_HELD_UP_MS; 0 where the kernel does not tell (/proc/pressure/cpu). */
 enum { TS_MOST_HELD_UP_MS = 60000 };
 int64_t ts_held_up_ms(void);
+/* The same without a start or a limit, for differences; 0 where the kernel does not tell. Safe in a signal's handler. */
+int64_t ts_pressure_ms(void);
 
 /* Whether it is later than `end` (of ts_mono_ms), and by more than ts_held_up_ms: for loops that wait for what has to come. */
 bool ts_is_past(int64_t end);
