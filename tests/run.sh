@@ -20,7 +20,6 @@ export CCACHE_NOHASHDIR=1 # meson uses ccache where it is there: builds with the
 
 stages=(
     'builds    260 gcc and clang, warnings as errors; rules, format, headers, symbols; install, and programs outside the tree'
-    'package   200 programs outside by pkg-config, CMake and as a subproject, shared and static; the ABI of the last release; Debian packages'
     'core      260 unit tests, real servers, libevent, threads, hostile servers'
     'coverage  270 the same, with the line coverage of lib/'
     'asan      460 the same, under the address and undefined behaviour sanitizers'
@@ -33,11 +32,12 @@ stages=(
     'fuzz       65 URLs, structs, tokens, TLS and servers that are made of any bytes, under the sanitizers'
     'storm     120 real servers and processes stopped, killed and cut off at random: no two holders at any time'
     'model     170 lease, fence and queue, searched exhaustively by spin; planted faults must be found'
+    'package   200 programs outside by pkg-config, CMake and as a subproject, shared and static; the ABI of the last release; Debian packages'
     'fleet      30 other lock libraries contend with this one'
     'debian13  330 the functional tests in a Debian 13 root, on redis and on valkey'
 )
 plain_stages=(core fleet)
-beside_stages=(package sim mutations model fuzz) # compute: a second row, beside the others, which wait most of the time
+beside_stages=(sim mutations fuzz model package) # compute: a second row, beside the others, which wait most of the time
 lonely_stages=(bench)                            # measure time: nothing runs beside them
 core_packages=(gcc libc6-dev pkg-config meson ninja-build libhiredis-dev libevent-dev libssl-dev libcmocka-dev redis-server)
 wanted_packages=(liblua5.1-0-dev) # there are skips without them
