@@ -48,6 +48,6 @@ size_t rli_client_address(const char *info, const char **ret_address);
 
 /* By INFO replication: is it a master that knows of no master before it? It forgets that with its backlog, an hour after its last replica. */
 bool rli_has_own_data(const char *info);
-bool rli_is_replica(const char *info); /* ... or is it one now? */
+bool rli_is_replica(const char *info); /* ... or is it a replica now? */
 
 #endif

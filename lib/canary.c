@@ -174,8 +174,8 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
     same = *trust->run && strncmp(sight->run, trust->run, strlen(trust->run)) == 0;
     memcpy(trust->run, sight->run, sizeof trust->run);
     /* A backup or a first replica gives the same data another replication id. Only STRICT waits for that. */
-    if (node->env->trust == RLI_TRUST_AUTO && sight->own_data && strchr(trust->run, ':'))
-        strchr(trust->run, ':')[1] = '\0';
+    if (node->env->trust == RLI_TRUST_AUTO && sight->own_data)
+        trust->run[strcspn(trust->run, ":")] = '\0';
     if (trust->blind)
         return true;
     known = adopt(node, &sight->canary, sight->time);
@@ -454,6 +454,6 @@ bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_i
 
 void rli_node_look_again(struct rli_node *node)
 {
-    if (node->env->trust && node->state == RLI_NODE_READY && node->trust.proofs[0].state == RLI_REQUEST_IDLE)
+    if (node->state == RLI_NODE_READY && node->trust.proofs[0].state == RLI_REQUEST_IDLE)
         want_proof(node);
 }

@@ -58,13 +58,13 @@ int64_t rli_canary_found_new(const struct rli_canary *canary, uint32_t nodes)
     return born > 0 && servers >= nodes ? born : 0;
 }
 
-/* A client may know only one of the two ids, or care only for the first ("<run id>:"). */
+/* A client may know only one of the two ids, or care only for the first. */
 static bool names_run(const char *ids, size_t length, const char *run, size_t run_len)
 {
     if (length < run_len)
         return false;
     if (memcmp(ids, run, run_len) == 0)
-        return length == run_len || run[run_len - 1] == ':' || ids[run_len] == ':';
+        return length == run_len || ids[run_len] == ':';
     return length > run_len && ids[length - run_len - 1] == ':' && memcmp(ids + length - run_len, run, run_len) == 0;
 }
 

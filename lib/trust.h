@@ -32,8 +32,7 @@ struct rli_memory {
 };
 
 /* Was it written for that run of the server, whose clock shows `time` (in ms)? Then *ret is the server's age. run: "" if the server does not
- * tell; then every canary of our form is taken for its own. "<run id>:" stands for that run with any replication id. Who knows only one of the two
- * ids is content with that one. */
+ * tell; then every canary of our form is taken for its own. If it is only one of the two ids, the other may be any. */
 bool rli_canary_fits(const struct rli_canary *canary, const char *run, int64_t time, rli_span *ret_age);
 
 /* "v1:<16 hex digits>:<run>:", to which the server adds since when it may have forgotten; 0 = somebody vouches that it has not. */
