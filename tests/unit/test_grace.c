@@ -306,6 +306,19 @@ static void a_slow_grant_is_asked_about(void **state)
     }
 }
 
+/* The older data has our lock, too. Its release shows that the server is a master now, not that it has been one all along. */
+static void a_write_after_a_silence_proves_nothing(void **state)
+{
+    (void)state;
+    begin_with_lineage();
+    rl_lock *lock = hold("b", TTL);
+    pass(600 * MS);
+    net.servers[0].data++;
+    assert_int_equal(let_go(lock), RL_OK);
+    assert_int_equal(try_now("a"), RL_BUSY);
+    end();
+}
+
 static void a_server_that_keeps_writing_is_not_asked(void **state)
 {
     (void)state;
@@ -679,6 +692,20 @@ static void a_holder_is_allowed_it_later(void **state)
     end();
 }
 
+static void a_denied_canary_is_seldom_asked_for(void **state)
+{
+    (void)state;
+    begin_trusting(1, RL_TRUST_AUTO);
+    net.servers[0].hides_canary = true;
+    drop(hold("a", TTL));
+    pass(11000 * MS);
+    forget_logs();
+    drop(hold("b", TTL));
+    drop(hold("c", TTL));
+    expect_log(0, "SET b#2 OK, NO CANARY, SET c#3 OK");
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -711,9 +738,11 @@ int main(void)
         cmocka_unit_test(the_canary_is_denied),
         cmocka_unit_test(the_canary_is_allowed_later),
         cmocka_unit_test(a_holder_is_allowed_it_later),
+        cmocka_unit_test(a_denied_canary_is_seldom_asked_for),
         cmocka_unit_test(a_replica_with_its_old_id_is_no_master),
         cmocka_unit_test(answers_that_wrote_nothing_prove_nothing),
         cmocka_unit_test(a_slow_grant_is_asked_about),
+        cmocka_unit_test(a_write_after_a_silence_proves_nothing),
         cmocka_unit_test(a_server_that_keeps_writing_is_not_asked),
         cmocka_unit_test(a_server_that_was_met_as_a_replica_is_asked_at_once),
         cmocka_unit_test(a_gift_after_a_silence_is_asked_about),
