@@ -16,7 +16,8 @@ struct turn {
 void draw_turn(struct log *log, struct turn *turn);
 void request_turn(const struct turn *turn, rl_request *ret);
 rl_options storm_options(const struct log *log);
-enum { STORM_LONGEST = 750 }; /* ms: no ttl is longer */
+enum { STORM_LONGEST = 750 };  /* ms: no ttl is longer */
+enum { STORM_RESERVE = 1000 }; /* ms: the default of reserve_ms with these options */
 
 void run_blocking(struct log *log, int client, const char *urls); /* one client, two threads */
 void run_event(struct log *log, int client, const char *urls);    /* one loop, many locks at once */

@@ -181,5 +181,9 @@ bool log_check(struct log *log, uint64_t least, bool forgetful)
     printf("claims: %" PRIu64 " blocking, %" PRIu64 " event; %" PRIu64 " extended; callbacks that blocked 300 ms: %" PRIu64
            "; overlaps: %" PRIu64 "; tokens that did not rise: %" PRIu64 "\n",
            fronts[STORM_BLOCKING], fronts[STORM_EVENT], extended, (uint64_t)atomic_load(&log->blocked), overlaps, fallen);
-    return overlaps == 0 && fallen == 0 && fronts[STORM_BLOCKING] >= least && fronts[STORM_EVENT] >= least;
+    if (fronts[STORM_BLOCKING] < least || fronts[STORM_EVENT] < least) {
+        printf("FAIL: a front has fewer than %" PRIu64 " claims\n", least);
+        return false;
+    }
+    return overlaps == 0 && fallen == 0;
 }

@@ -264,19 +264,27 @@ static bool blow(struct storm *storm, int64_t seconds)
     return true;
 }
 
-/* All that clients left is gone once the longest lease is over; some of them were killed. (The counters of the fence, whose keys begin
- * with '{', stay for a day.) */
-static bool all_empty(struct storm *storm)
+/* Clients leave keys behind if they are killed, or end while a server is silent. Each of those has to end by itself, and in time. */
+static bool keys_expire(ts_server *server)
 {
-    int64_t keys = 0;
-    ts_sleep_ms(800);
-    for (int i = 0; i < storm->servers.count; i++) {
-        ts_server_await(storm->servers.at[i]);
-        keys += (int64_t)ts_reply(storm->servers.at[i], "KEYS rl:storm-*")->elements;
+    bool ok = true;
+
+    ts_server_await(server);
+    for (int i = 0; i < STORM_NAMES; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "rl:storm-%d", i);
+        /* In one step: a server that was stopped may still be reading what it was sent. */
+        redisReply *found =
+            ts_reply(server, "EVAL %s 1 %s", "return {redis.call('GET', KEYS[1]) or '', redis.call('PTTL', KEYS[1])}", key);
+        ts_check(found->elements == 2, "%s cannot be read", key);
+        bool reserved = found->element[0]->str[0] == '~';
+        int64_t left = found->element[1]->integer;
+        if (left != -1 && left <= (reserved ? STORM_RESERVE : STORM_LONGEST))
+            continue;
+        printf("FAIL: %s is left %s, with a PTTL of %" PRId64 "\n", key, reserved ? "reserved" : "locked", left);
+        ok = false;
     }
-    if (keys)
-        printf("FAIL: %" PRId64 " keys are left\n", keys);
-    return keys == 0;
+    return ok;
 }
 
 static bool run(struct storm *storm, int count, int64_t seconds, uint64_t least)
@@ -289,7 +297,8 @@ static bool run(struct storm *storm, int count, int64_t seconds, uint64_t least)
     bool ok = blow(storm, seconds);
     set_right(storm, true);
     ok = end_clients(storm) && ok;
-    ok = all_empty(storm) && ok;
+    for (int i = 0; i < count; i++)
+        ok = keys_expire(storm->servers.at[i]) && ok;
     printf("servers: %d stopped, %d killed, %d cut off their clients, %d paused writing; clients: %d stopped, %d killed\n",
            storm->done[0], storm->done[1], storm->done[2], storm->done[3], storm->done[4], storm->done[5]);
     if (storm->forget)
