@@ -8,7 +8,7 @@
 #        tests/run.sh --list            the stages
 #
 # What a stage prints goes to build/log/STAGE.log; the end of it is shown if the stage fails. The exit status is 0 only if nothing
-# failed; the last line tells the counts.
+# failed; the last lines tell what failed and why, and the counts.
 #
 # To add a stage: write stage_NAME, and give its name, its usual seconds on two cores and what it does to the table below.
 set -euo pipefail
@@ -91,7 +91,8 @@ run_tests() {
 # count_results FILE...: adds up what run_tests.py left.
 count_results() {
     grep -hE '^(passed|failed|skipped|cases [0-9]+)$' "$@" >>"$counts"
-    { grep -h '^note ' "$@" || true; } | sed 's/^note //' >>"$notes"
+    sed -n 's/^note //p' "$@" >>"$notes"
+    sed -n 's/^cause //p' "$@" >>"$causes"
 }
 
 # passed TEXT: counts one check of a stage that is no meson test. (A check that fails ends the stage.)
@@ -391,6 +392,7 @@ run_stage() {
         result=FAILED
         grep -qx failed "$name.counts" || echo failed >>"$name.counts"
         [ "$status" != 124 ] || echo 'ran out of time' >>"$name.notes"
+        [ -s "$name.causes" ] || tail -n 10 "$name.log" >"$name.causes"
         echo "---- the end of build/log/$name.log"
         tail -n 80 "$name.log"
         echo '----'
@@ -422,7 +424,7 @@ is_in() {
 
 if [ "${1:-}" = --in-stage ]; then
     stage=$2 all=$3
-    counts=$PWD/build/log/$stage.counts notes=$PWD/build/log/$stage.notes
+    counts=$PWD/build/log/$stage.counts notes=$PWD/build/log/$stage.notes causes=$PWD/build/log/$stage.causes
     "stage_$stage"
     exit
 fi
@@ -497,5 +499,8 @@ done
 echo
 [ "$all" = yes ] || echo 'Not run: the stages of --all (tests/run.sh --list).'
 cd build/log
+for name in "${wanted[@]}"; do
+    [ ! -s "$name.causes" ] || sed "s/^/$name failed: /" "$name.causes"
+done
 echo "$(sum passed "${wanted[@]}") passed, $(sum failed "${wanted[@]}") failed, $(sum skipped "${wanted[@]}") skipped"
 [ "$(sum failed "${wanted[@]}")" = 0 ]

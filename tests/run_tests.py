@@ -6,7 +6,8 @@ A test with real servers and processes measures the machine, too. If up to three
 note tells that it failed once: look at it if the same name comes back. What knows no clock, what proves exclusion, and what a sanitizer or
 valgrind complained about gets no second try.
 
-Leaves DIRECTORY/meson-logs/LOGBASE.results: lines of "passed", "failed", "skipped", "cases N", and "note TEXT". Exit: 0 nothing failed.
+Leaves DIRECTORY/meson-logs/LOGBASE.results: lines of "passed", "failed", "skipped", "cases N", "note TEXT" and "cause TEXT".
+Exit: 0 nothing failed.
 """
 import glob
 import json
@@ -17,6 +18,7 @@ import sys
 MAY_REPEAT = {"real", "event", "threads", "hostile", "tls", "support", "tool", "bench", "examples", "recipes"}
 MOST_REPEATED = 3
 NO_ACCIDENT = re.compile(r"Sanitizer|runtime error:|(Invalid|uninitialised) |definitely lost|two holders|overlap")
+CAUSE = re.compile(r"ERROR|FAIL|error:|OVERLAP|^TOKEN|GATE MISSED")
 
 
 def meson_test(directory, logbase, arguments):
@@ -65,8 +67,14 @@ def second_try(directory, logbase, arguments, tests):
 
 def show_failure(test):
     lines = [line for line in said(test).splitlines() if not re.match(r"\[( RUN  |  *OK )", line)]
-    causes = [line for line in lines[:-30] if re.search(r"ERROR|FAILED|error:", line)]  # what a failed case leaks fills the end
+    causes = [line for line in lines[:-30] if CAUSE.search(line)]  # what a failed case leaks fills the end
     print("\n----", test["name"], "said:", *causes[:15], *lines[-30:], sep="\n")
+
+
+def causes_of(test):
+    lines = said(test).splitlines()
+    causes = [line for line in lines if CAUSE.search(line)][:5] or lines[-3:]
+    return [f"{test['name']}: {test['result']}"] + ["  " + line[:200] for line in causes]
 
 
 def skipped_note(test):
@@ -89,6 +97,8 @@ def main(directory, logbase, *arguments):
             print(result(test), file=out)
             for cases in re.findall(r"\[  PASSED  \] ([0-9]+) test", said(test)):
                 print("cases", cases, file=out)
+            for line in causes_of(test) if result(test) == "failed" else []:
+                print("cause", line, file=out)
         for note in notes + [skipped_note(test) for test in tests.values() if result(test) == "skipped"]:
             print("note", note, file=out)
     return int("failed" in results)
