@@ -21,6 +21,24 @@ extern int64_t sim_allocated;
 /* Off: a release puts a lost counter back to its own token, and then S8.5 holds only with its condition for those rolled back. */
 static const bool counters_may_be_lost = true;
 
+static void trouble_memory(int server)
+{
+    bool watched = nature.trust != RL_TRUST_ALL && !nature.steps;
+
+    if (watched && one_in(3))
+        server_save(server);
+    if (nature.replicas) {
+        for (int i = one_in(8) ? server : 0; i > 0; i--)
+            server_follow(i, between(505, 700) * MS); /* the manual asks for half a second, by any clock */
+        return;
+    }
+    /* By far more than it takes to read a clock, however slow all is. What else servers forget, makes clocks unknown. */
+    if (nature.steps)
+        server_step(server, between(10000, 20000) * MS);
+    if ((nature.renewing && one_in(8)) || (watched && one_in(4)))
+        server_wipe(server);
+}
+
 static void trouble(void *arg)
 {
     int server;
@@ -36,20 +54,14 @@ static void trouble(void *arg)
         else
             server_evict_counters(server);
     }
-    if (nature.trust != RL_TRUST_ALL && !nature.steps && one_in(3))
-        server_save(server);
-    if (nature
-            .steps) /* by far more than it takes to read a clock, however slow all is. What else servers forget, makes clocks unknown */
-        server_step(server, between(10000, 20000) * MS);
-    if ((nature.renewing && one_in(8)) || (nature.trust != RL_TRUST_ALL && !nature.steps && one_in(4)))
-        server_wipe(server);
+    trouble_memory(server);
     switch (between(0, 9)) {
     case 0:
     case 1:
         server_pause(server, between(1, 600) * MS);
         break;
     case 2:
-        if (!nature.steps)
+        if (!nature.steps && !nature.replicas)
             server_restart(server, between(0, 400) * MS);
         break;
     case 3:

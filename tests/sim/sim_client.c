@@ -540,8 +540,8 @@ static void act_later(struct slot *slot, int64_t most)
 static int64_t lease(void)
 {
     if (nature.renewing) /* drift takes half of the long ones: they are renewed early, and ghosts of them last */
-        return nature.long_leases ? between(30000, 40000) : between(nature.safe ? 60 : 40, 400);
-    return nature.long_leases ? 600000 : between(20, 400);
+        return nature.long_leases ? between(30000, 40000) : between(nature.safe ? 60 : 40, nature.longest_lease);
+    return nature.long_leases ? 600000 : between(20, nature.longest_lease);
 }
 
 /* How long the user looks at the lock before doing the next thing about it. */
@@ -549,6 +549,8 @@ static int64_t patience(const struct slot *slot)
 {
     if (nature.calm)
         return 10 * MS;
+    if (nature.replicas && slot->lock)
+        return nature.longest_lease * MS;
     return !slot->lock || !slot->renewed ? 200 * MS : nature.long_leases ? 4000 * MS : 2 * slot->ttl * MS;
 }
 
@@ -1042,7 +1044,7 @@ static void make_async(struct client *client)
     options->fence = (uint32_t)nature.fence;
     options->fence_node = (uint32_t)nature.servers / 2;
     options->trust = (uint32_t)nature.trust;
-    options->max_ttl_ms = nature.trust == RL_TRUST_ALL ? 0 : 400;
+    options->max_ttl_ms = nature.trust == RL_TRUST_ALL ? 0 : nature.longest_lease;
     options->renew_batch = one_in(4) ? (uint32_t)between(1, 2) : 0;
     if (nature.renewing && nature.long_leases)
         options->drift_ppm = 500000;

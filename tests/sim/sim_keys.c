@@ -205,10 +205,22 @@ static struct answer on_set(struct keys *keys, int argc, char **argv)
     return answer_text(ERROR, "ERR unknown command");
 }
 
+static bool only_reads(const char *command)
+{
+    static const char *const readers[] = {"GET", "PTTL", "EXISTS", "ZRANK", "ZRANGE"};
+
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++)
+        if (strcmp(command, readers[i]) == 0)
+            return true;
+    return false;
+}
+
 struct answer keys_command(struct keys *keys, int argc, char **argv)
 {
     struct key *key = argc > 1 ? find(keys, argv[1]) : NULL;
 
+    if (keys->read_only && !only_reads(argv[0]))
+        return answer_text(ERROR, "READONLY You can't write against a read only replica.");
     if (argc > 1 && argv[0][0] == 'Z')
         return on_set(keys, argc, argv);
     if (strcmp(argv[0], "SET") == 0)

@@ -22,6 +22,7 @@ struct key {
 struct keys {
     int64_t rate_ppm; /* of its clock */
     int64_t ahead;    /* ms by which that was put forward */
+    bool read_only;   /* it is a replica */
     struct key at[MAX_KEYS];
     int count;
 };
@@ -39,7 +40,7 @@ struct answer keys_command(struct keys *keys, int argc, char **argv);
 struct key *keys_find(struct keys *keys, const char *name, true_time when);
 void keys_remove(struct keys *keys, const char *name);
 void keys_clear(struct keys *keys);
-void keys_copy(struct keys *to, const struct keys *from); /* but for its clock */
+void keys_copy(struct keys *to, const struct keys *from); /* but for its clock and its role */
 
 struct answer answer_integer(int64_t value);
 struct answer answer_text(int type, const char *words);

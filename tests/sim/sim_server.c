@@ -24,6 +24,7 @@ struct server {
     bool up, paused;
     struct keys keys, saved;
     int runs;
+    int data, data_before; /* its replication id, and the one before it was promoted; 0 = none */
     bool loaded[RLI_SCRIPTS];
     int64_t next_id;
 };
@@ -142,9 +143,10 @@ static void say_text(int conn, const char *text)
 
 static void say_info(const struct server *server, int conn)
 {
-    char text[64];
+    char text[128];
 
-    snprintf(text, sizeof text, "run_id:run%d.%d\nmaster_replid:data\n", (int)(server - servers), server->runs);
+    snprintf(text, sizeof text, "run_id:run%d.%d\nrole:%s\nmaster_replid:%04d\nmaster_replid2:%04d\n", (int)(server - servers),
+             server->runs, server->keys.read_only ? "slave" : "master", server->data, server->data_before);
     say_text(conn, text);
 }
 
@@ -849,6 +851,37 @@ void server_save(int server)
     keys_copy(&servers[server].saved, &servers[server].keys);
 }
 
+static void synchronize(void *arg)
+{
+    struct server *server = arg;
+
+    note("server %d takes older data", (int)(server - servers));
+    keys_copy(&server->keys, &server->saved);
+    server->data++;
+    server->data_before = 0;
+}
+
+static void promote(void *arg)
+{
+    struct server *server = arg;
+
+    note("server %d is a master again", (int)(server - servers));
+    server->keys.read_only = false;
+    server->data_before = server->data++;
+}
+
+void server_follow(int server, int64_t length)
+{
+    struct server *s = &servers[server];
+
+    if (s->keys.read_only)
+        return;
+    note("server %d is a replica for %lld ms", server, (long long)(length / MS));
+    s->keys.read_only = true;
+    world_at(world_now + (one_in(2) ? between(0, length - 1) : length - 1), synchronize, s);
+    world_at(world_now + length, promote, s);
+}
+
 void server_flush_scripts(int server)
 {
     note("server %d forgets its scripts", server);
@@ -887,7 +920,7 @@ void servers_begin(void)
     said_count = tracked_count = 0;
     running_conn = -1;
     for (int i = 1; i <= nature.servers; i++)
-        servers[i] = (struct server){.up = true, .keys.rate_ppm = between(-3000, 3000)};
+        servers[i] = (struct server){.up = true, .data = 1, .keys.rate_ppm = between(-3000, 3000)};
 }
 
 void servers_end(void)

@@ -105,6 +105,7 @@ static void draw_nature(void)
         .hostile = one_in(20),
         .delay_most = one_in(3) ? 30 * MS : MS,
         .may_kill = true,
+        .longest_lease = 400,
         .chaos_ends = world_now + between(500, 3000) * MS,
     };
     if (one_in(10)) /* an even number */
@@ -151,7 +152,6 @@ static void draw_waiting(uint64_t seed)
         nature.chaos_ends = world_now;
         nature.users_rest = world_now + 2000 * MS;
     } else if ((seed % 100 == 50 || seed % 100 == 77) && !nature.long_leases && !nature.hostile) {
-        nature.longest_lease = 400;
         nature.longest_check = 500;
         nature.users_rest = nature.chaos_ends + 12000 * MS;
     } else {
@@ -191,6 +191,17 @@ static void draw_trust(void)
         nature.users_rest = nature.chaos_ends = world_now + between(3000, 5000) * MS;
 }
 
+/* In one of three of those, servers forget only by being replicas for a while. A grace period for another reason would hide what that does. */
+static void draw_replicas(uint64_t seed)
+{
+    nature.replicas = nature.trust != RL_TRUST_ALL && nature.users_rest == nature.chaos_ends && seed % 3 == 0;
+    if (!nature.replicas)
+        return;
+    nature.steps = false;
+    nature.longest_lease = 2000;
+    nature.users_rest = nature.chaos_ends = world_now + between(5000, 8000) * MS;
+}
+
 void world_begin(uint64_t seed)
 {
     static const char *const trusts[] = {"", "", ", trust auto", ", trust strict"};
@@ -206,14 +217,15 @@ void world_begin(uint64_t seed)
     draw_waiting(seed);
     draw_election(seed);
     draw_trust();
-    note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s",
+    draw_replicas(seed);
+    note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s%s",
          (unsigned long long)seed, nature.servers, nature.quorum, fences[nature.fence], nature.forgetful ? ", that forget" : "",
          nature.clients, nature.storm ? " that want the same" : "", nature.long_leases ? "long" : "short",
          nature.renewing ? ", renewed" : "", (long long)nature.delay_most / 1000, nature.may_kill ? "" : ", no CLIENT KILL",
          nature.hostile ? ", hostile servers" : "", nature.safe ? ", a quorum that is safe" : "",
          nature.clustered ? ", in cluster mode" : "", nature.several ? ", several locks at once" : "",
          nature.electing ? ", an election" : "", nature.calm ? ", no faults" : "", trusts[nature.trust],
-         nature.steps ? ", clocks that are stepped" : "");
+         nature.steps ? ", clocks that are stepped" : "", nature.replicas ? ", servers that become replicas" : "");
 }
 
 void world_end(void)

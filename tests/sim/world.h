@@ -44,6 +44,7 @@ struct nature {
     int quorum;
     int trust;          /* enum rl_trust of the clients; with RL_TRUST_STRICT no two hold a lock, whatever servers forget */
     bool steps;         /* clocks of servers are put forward, where all clients know them; so no client is ever new */
+    bool replicas;      /* servers are replicas for a while, and take older data; leases outlast that */
     bool forgetful;     /* restarted servers come back empty: two holders are then possible, ghosts are not */
     int forgetters;     /* so do the first so many in any world: no more than the quorum allows for */
     bool long_leases;   /* no ghost can hide behind its expiry */
@@ -79,9 +80,10 @@ void server_flush_scripts(int server);
 void server_evict_counters(int server); /* of fencing tokens */
 void server_spoil_counters(int server); /* they say what no clock does for centuries */
 int64_t servers_time_us(void);
-void server_wipe(int server);                 /* of everything, if it is one that forgets */
-void server_step(int server, int64_t length); /* its clock is put forward */
-void server_save(int server);                 /* a snapshot, to which a restart may go back */
+void server_wipe(int server);                   /* of everything, if it is one that forgets */
+void server_step(int server, int64_t length);   /* its clock is put forward */
+void server_save(int server);                   /* a snapshot, to which a restart may go back */
+void server_follow(int server, int64_t length); /* it is a replica for so long, and takes that snapshot; its connections stay */
 /* The value of a key at that true time, or NULL. */
 const char *server_value(int server, const char *key, true_time when);
 /* Was the last word that it said about this token, on a connection that still is, "not yours"? */
