@@ -88,11 +88,15 @@ static void where_scripts_cannot_read_it(void **state)
     (void)state;
     for (int lost = 0; lost < 2; lost++) {
         rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
+        int64_t met = ts_mono_ms(); /* the client remembers that for a second */
         meet_a_holder(client, p.at, 1);
         if (lost)
             ts_command(P1, "FLUSHALL");
         ts_proxy_answer(proxy, "EVALSHA", 1, ":1\r\n");
+        int64_t sets = ts_proxy_requests(proxy, "SET"), gets = ts_proxy_requests(proxy, "GET");
         ts_equal(refused(client, "job", LONG, 50, NULL), lost ? RL_BUSY : RL_OK);
+        ts_check(ts_proxy_requests(proxy, "SET") == sets || ts_mono_ms() - met >= 1000, "it did not begin at the queue");
+        ts_check(ts_proxy_requests(proxy, "GET") > gets, "the canary was not asked for");
         ts_proxy_clear(proxy);
         rl_client_free(client);
     }
