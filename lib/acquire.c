@@ -46,7 +46,7 @@ void rli_acquire_begin(struct rli_acquire *m, rli_instant now, struct rli_action
     out->fresh_token = true;
     out->send = rli_all(t);
     out->kind = single_step(m) ? RLI_GRANT : RLI_SET;
-    out->admitted = m->place.admitted;
+    out->admitted = out->insists = m->place.admitted;
     m->place.go = m->place.passed_on = false;
 }
 

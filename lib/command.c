@@ -79,9 +79,11 @@ static void grant(struct rli_command *command, const struct rli_subject *subject
     number(command, grain(subject));
     if (subject->place)
         name_place(command, subject);
+    else if (subject->insists_on)
+        word(command, "*");
 }
 
-/* SET, where the lock may be reserved: for us, or, to a holder that sets it again, for anybody. */
+/* SET, where the lock may be reserved: for us; or for anybody, to a waiter that insists and to a holder that sets it again. */
 RLI_COLD static void take(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
 {
     eval(command, RLI_SCRIPT_TAKE, whole, subject);
@@ -189,7 +191,7 @@ static void take_all(struct rli_command *command, enum rli_kind kind, const stru
     if (subject->place)
         name_place(command, subject);
     else
-        word(command, "");
+        number(command, subject->insists_on);
     if (fenced) {
         number(command, counter_px(ttl));
         number(command, again ? subject->fence : grain(subject));

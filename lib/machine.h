@@ -85,6 +85,7 @@ struct rli_actions {
     uint32_t send;      /* put `kind` to these nodes */
     enum rli_kind kind; /* */
     bool admitted;      /* ... by right of our place, where it is */
+    bool insists;       /* ... and on the other nodes, over what their queues have reserved */
     bool due;           /* RLI_WAIT, RLI_PLACE: our time to look has come */
     uint32_t fence;     /* put `fence_kind` to these nodes */
     enum rli_kind fence_kind;

@@ -24,9 +24,9 @@ void rli_place_leave(struct rli_acquire *m, struct rli_actions *out)
     m->place.taken = m->place.admitted = false;
 }
 
-/* Our turn is of no use, and whoever took another place at once would be as far. Where the quorum needs all nodes that there are, another waiter
- * may have its turn on another one: each would keep the other out for ever. Of several names one was reserved for us: if it is held all the same, on
- * other nodes, its queue is of no use now; and if another one is reserved for somebody else, that one perhaps wants ours. */
+/* Our turn is of no use, and whoever took another place at once would be as far. Each turn ends at last: another waiter may reach a node that we
+ * do not. Of several names one was reserved for us: if it is held all the same, on other nodes, its queue is of no use now; and if another one is
+ * reserved for somebody else, that one perhaps wants ours. */
 bool rli_place_is_in_vain(const struct rli_place *place, rli_instant now)
 {
     bool of_no_use = place->several && (place->passed_on || place->name == place->waited_for);
@@ -66,7 +66,7 @@ static int find_node(const struct rli_acquire *m, rli_instant now)
 }
 
 /* Not one of several names, which would keep others from it while we wait for another. Not on a node in grace, nor on one that took over for a
- * while: two waiters that are each kept a node would keep each other out where the quorum needs both. */
+ * while: the others are back in the first queue. */
 bool rli_place_lasts(const struct rli_acquire *m, rli_instant now)
 {
     int node = find_node(m, now);
@@ -121,6 +121,7 @@ void rli_place_turn(struct rli_acquire *m, rli_instant now, struct rli_actions *
     m->place.followed = 0;
     m->place.until = rli_add(now, m->terms->check + up_to(m, m->terms->check / 2));
     rli_acquire_begin(m, now, out);
+    out->insists = m->place.several; /* those have one try; the others begin with SET, which is cheaper than a script */
 }
 
 /* The first looks when the holder's lease has ended, each one behind it a little later: those before it shall have had their chance. */

@@ -2,7 +2,10 @@
 /* place.h - a waiter's place in the queue of a lock, as the waiter knows it.
  *
  * The queue is on one node: `home`, or, if that one cannot keep it, the next in order. A place, what is reserved for it and what it is told
- * only say when to try: who holds the lock is decided by votes (S4.5). */
+ * only say when to try: who holds the lock is decided by votes (S4.5).
+ *
+ * Clients may differ in which node that is. Then the lock is reserved for several waiters, each on its node, and none of them may find a quorum
+ * free. So whoever has its turn insists: on the other nodes a reservation counts as no key. */
 #ifndef RLI_PLACE_H
 #define RLI_PLACE_H
 

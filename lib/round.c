@@ -131,7 +131,7 @@ enum rli_kind rli_round_kind(const struct rli_round *round, uint32_t node)
 {
     if (node != NO_PLACE && round->requests[node].reclaims)
         return RLI_TOP_UP;
-    if (has_place(round, node) && round->kind == RLI_SET)
+    if ((has_place(round, node) || round->insists) && round->kind == RLI_SET)
         return RLI_TAKE;
     if (has_place(round, node) && round->kind == RLI_RELEASE)
         return RLI_KEEP;
@@ -284,6 +284,8 @@ bool rli_round_build(const struct rli_round *round, uint32_t node, bool whole_sc
         name_queue(round, &subject, ret->queue);
     if (has_place(round, node))
         name_place(round, node, &subject);
+    else if (round->insists)
+        subject.insists_on = subject.several ? round->ticket->name : 1;
     rli_command_request(ret, rli_round_kind(round, node), &subject, slot->ttl + rli_lock_delay(slot->lock), whole_script);
     return true;
 }

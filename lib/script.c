@@ -78,12 +78,15 @@ static const char renew_text[] =
     "end\n"
     "return elsewhere and redis.error_reply(elsewhere) or answers\n";
 
-/* Takes the lock for ARGV[2] ms and raises the counter, which is the answer; nil = held, or reserved for another place than ARGV[5]. A counter
- * is never trusted alone: it is at least the clock in microseconds, rounded down to a multiple of ARGV[4] so that nodes that agree go on
- * agreeing (S8.5). It lasts ARGV[3] ms. The lock is written last: an error before that leaves none. */
+/* Takes the lock for ARGV[2] ms and raises the counter, which is the answer; nil = held, or reserved for another place than ARGV[5] (*: any
+ * is ours). A counter is never trusted alone: it is at least the clock in microseconds, rounded down to a multiple of ARGV[4] so that nodes that agree
+ * go on agreeing (S8.5). It lasts ARGV[3] ms. The lock is written last: an error before that leaves none. */
 static const char grant_text[] =
-    "local held = redis.call('EXISTS', KEYS[1]) == 1\n"
-    "if held and (not ARGV[5] or redis.pcall('GET', KEYS[1]) ~= '~' .. ARGV[5]) then return false end\n"
+    "if redis.call('EXISTS', KEYS[1]) == 1 then\n"
+    "  local value = ARGV[5] and redis.pcall('GET', KEYS[1])\n"
+    "  local place = type(value) == 'string' and string.match(value, " RESERVED ")\n"
+    "  if not place or (place ~= ARGV[5] and ARGV[5] ~= '*') then return false end\n"
+    "end\n"
     "local px = ARGV[3]\n" READ_COUNTER "local next = n and math.max(n + 1, now - now % ARGV[4]) or now\n"
     "redis.call('SET', KEYS[2], string.format('%.0f', next), 'PX', px)\n"
     "redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])\n"
@@ -303,8 +306,8 @@ static const char enrol_text[] = "local canary, time = redis.pcall('GET', KEYS[1
 
 /* Takes the ARGV[3] locks for ARGV[2] ms, or none: OK, or the fencing token if there are counters, which last ARGV[6] ms (ARGV[7]: as in a
  * grant). Otherwise it names the first that is held: "<its place, from 0> <ms left> <id> <label>", without an id if it is being passed on. The
- * one that is reserved for the place ARGV[5] is free. With ARGV[4] = 1 they are held elsewhere, and what is missing here is set again; then
- * ARGV[7] is their fencing token.
+ * one that is reserved for the place ARGV[5] is free; if that is a number i, the i-th one, whomever it is reserved for. With ARGV[4] = 1 they
+ * are held elsewhere, and what is missing here is set again; then ARGV[7] is their fencing token.
  * All is read and checked before anything is written, and the locks come last. If one cannot be written, those before it are deleted. */
 static const char take_all_text[] =
     "local token, ms, count, held, place, px = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3]), ARGV[4] == '1', ARGV[5], ARGV[6]\n"
@@ -315,7 +318,7 @@ static const char take_all_text[] =
     "  local waiter = value and string.match(value, " RESERVED ")\n"
     "  if value == token and held then\n"
     "    ours[i] = redis.call('PTTL', KEYS[i])\n"
-    "  elseif value and not (waiter and (held or waiter == place)) then\n"
+    "  elseif value and not (waiter and (held or waiter == place or i == tonumber(place))) then\n"
     "    return string.format('%d %d ', i - 1, redis.call('PTTL', KEYS[i])) .. " HOLDER "\n"
     "  end\n"
     "end\n"
@@ -422,7 +425,7 @@ const struct rli_script rli_scripts[RLI_SCRIPTS] = {
     [RLI_SCRIPT_RELEASE] = {release_text, sizeof release_text - 1, "0a902900ae117e9ef00e8212249ad4282dce664e"},
     [RLI_SCRIPT_EXTEND] = {extend_text, sizeof extend_text - 1, "2e5b55531747cd01405f5bea2f753201a50d9dd7"},
     [RLI_SCRIPT_RENEW] = {renew_text, sizeof renew_text - 1, "a5e96ea0da88548e76182888799012a81efd38d4"},
-    [RLI_SCRIPT_GRANT] = {grant_text, sizeof grant_text - 1, "57dec37acdc681e46b97ef6653f6007837c9a837"},
+    [RLI_SCRIPT_GRANT] = {grant_text, sizeof grant_text - 1, "9ecbcf0b5bb16c84aaa0c2980ea7874e8c097d06"},
     [RLI_SCRIPT_CONFIRM] = {confirm_text, sizeof confirm_text - 1, "4f2a7434c0956ecd9d318e029c58212c39ebbf12"},
     [RLI_SCRIPT_MINT] = {mint_text, sizeof mint_text - 1, "0a925562b835106abcbef46e92bec8106568511f"},
     [RLI_SCRIPT_FENCED_TOP_UP] = {fenced_top_up_text, sizeof fenced_top_up_text - 1, "a948e6de172964e39cfa25104b9c2a57fd5420f3"},
@@ -437,7 +440,7 @@ const struct rli_script rli_scripts[RLI_SCRIPTS] = {
     [RLI_SCRIPT_INSPECT] = {inspect_text, sizeof inspect_text - 1, "b72e5890712ae1ccae3ba25bd233fb689ca0f93a"},
     [RLI_SCRIPT_TRY_QUEUE] = {try_queue_text, sizeof try_queue_text - 1, "cae861e989c595e2daeca32bea30e5eeaa8aacbb"},
     [RLI_SCRIPT_ENROL] = {enrol_text, sizeof enrol_text - 1, "71842d901e8c462cfaa19464600c6a5087eb47e5"},
-    [RLI_SCRIPT_TAKE_ALL] = {take_all_text, sizeof take_all_text - 1, "48d01a73a7c722ab43ed2fcdeebd1c7836d95827"},
+    [RLI_SCRIPT_TAKE_ALL] = {take_all_text, sizeof take_all_text - 1, "4410b075df473b028f36ee6ed9ec2c2d3799b7a6"},
     [RLI_SCRIPT_RELEASE_ALL] = {release_all_text, sizeof release_all_text - 1, "ad7703fc4a7decab738dac6e92a3647c0c5d27f3"},
     [RLI_SCRIPT_CONFIRM_ALL] = {confirm_all_text, sizeof confirm_all_text - 1, "2fcd3c40c3f1a5111324beffbf5573c7798198ad"},
     [RLI_SCRIPT_MINT_ALL] = {mint_all_text, sizeof mint_all_text - 1, "811da2cad6b265d33673b67293ffdffddb6350b8"},

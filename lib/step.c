@@ -176,6 +176,7 @@ static uint32_t send(struct rli_op *op, const struct rli_actions *a, rli_instant
     }
     if (by_place)
         rli_queue_vouch(op, round, a->due);
+    round->insists = a->insists;
     round->op = op;
     round->whole_script = op->type == RLI_OP_CHECK && a->kind == RLI_RELEASE; /* both ways to run a script are tried */
     op->round = round;

@@ -3,7 +3,8 @@
  *
  * Three nodes, the queue on node 0; two clients, one of which may try twice. There is no time: a key expires when its client's clock says that
  * the attempt is over, as leases see to (lease.pml). Requests are carried out at any time, in any order, or never. Node 0 may reserve a
- * free lock for any client at any time, and take that back: so no word and no place needs anything of its own.
+ * free lock for any client at any time, and take that back: so no word and no place needs anything of its own. Nor does a waiter
+ * that insists: to take another's reservation is the same as to come just after its end.
  *
  * Planted faults, each to be found as a violation:
  * -DTAKE_OVER      who is admitted takes the lock on node 0 whatever the key holds

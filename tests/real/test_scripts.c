@@ -6,6 +6,7 @@
 #include "answer.h"
 #include "codec.h"
 #include "command.h"
+#include "names.h"
 #include "real.h"
 
 #include <time.h>
@@ -167,22 +168,23 @@ enum { QUEUES = sizeof queues / sizeof *queues };
 static const struct request {
     const char *name;
     enum rli_kind kind;
-    bool due, fenced, no_place;
+    bool due, fenced, no_place, insists;
 } requests[] = {
-    {"wait", RLI_WAIT, false, false, false},
-    {"wait, due", RLI_WAIT, true, false, false},
-    {"place", RLI_PLACE, false, false, false},
-    {"place, due", RLI_PLACE, true, false, false},
-    {"release", RLI_RELEASE, false, false, false},
-    {"fenced release", RLI_RELEASE, false, true, false},
-    {"leave", RLI_LEAVE, false, false, false},
-    {"keep", RLI_KEEP, false, false, false},
-    {"take", RLI_TAKE, false, false, false},
-    {"top-up", RLI_TOP_UP, false, false, true},
-    {"fenced top-up", RLI_TOP_UP, false, true, true},
-    {"grant", RLI_GRANT, false, true, true},
-    {"grant, admitted", RLI_GRANT, false, true, false},
-    {"extend", RLI_EXTEND, false, false, true},
+    {"wait", RLI_WAIT, false, false, false, false},
+    {"wait, due", RLI_WAIT, true, false, false, false},
+    {"place", RLI_PLACE, false, false, false, false},
+    {"place, due", RLI_PLACE, true, false, false, false},
+    {"release", RLI_RELEASE, false, false, false, false},
+    {"fenced release", RLI_RELEASE, false, true, false, false},
+    {"leave", RLI_LEAVE, false, false, false, false},
+    {"keep", RLI_KEEP, false, false, false, false},
+    {"take", RLI_TAKE, false, false, false, false},
+    {"top-up", RLI_TOP_UP, false, false, true, false},
+    {"fenced top-up", RLI_TOP_UP, false, true, true, false},
+    {"grant", RLI_GRANT, false, true, true, false},
+    {"grant, admitted", RLI_GRANT, false, true, false, false},
+    {"grant, insisting", RLI_GRANT, false, true, true, true},
+    {"extend", RLI_EXTEND, false, false, true, false},
 };
 enum { REQUESTS = sizeof requests / sizeof *requests };
 
@@ -291,6 +293,7 @@ static int try_all(bool full)
                 char heard[4096];
                 prepare(&keys[k], &queues[q], full);
                 about.due = request->due;
+                about.insists_on = request->insists;
                 about.mode = request->fenced ? RLI_FENCE_QUORUM : RLI_FENCE_NONE;
                 about.fence = request->fenced && request->kind != RLI_GRANT ? 4711 : 0;
                 if (request->no_place)
@@ -369,6 +372,24 @@ static void a_reservation_is_claimed_by_its_place(void **state)
     check_heard("go 7");
     ts_equal(ask(RLI_WAIT, &other).outcome, RL_NODE_YES);
     assert_true(ts_holds(P1, KEY, MINE) && !ts_exists(P1, QUEUE));
+    disconnect_all();
+}
+
+/* S4.10: of several names, only the one in whose queue it had its turn; and never a lock. */
+static void who_insists_takes_one_reservation(void **state)
+{
+    static const struct rli_names names = {2, {{"a", 1}, {"b", 1}}};
+    char packed[256];
+    struct rli_subject both = {.key = packed, .several = true, .token = MINE, .token_len = sizeof MINE - 1, .nodes = 3};
+    (void)state;
+    connect_all();
+    both.key_len = rli_names_pack(&names, "rl:", 3, packed);
+    for (int reserved = 0; reserved < 2; reserved++)
+        for (both.insists_on = 0; both.insists_on <= 2; both.insists_on++) {
+            ts_set_px(P1, "rl:b", reserved ? "~" LIVE : THEIRS, LONG);
+            ask(RLI_TAKE, &both);
+            ts_equal(ts_holds(P1, "rl:b", MINE), reserved && both.insists_on == 2);
+        }
     disconnect_all();
 }
 
@@ -462,9 +483,10 @@ static void a_lock_is_given_with_a_proof(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(scripts_touch_no_lock_of_others),        REAL_TEST(the_first_who_listens_is_next),
-        REAL_TEST(a_reservation_is_claimed_by_its_place),  REAL_TEST(a_look_that_is_due_strikes_off),
-        REAL_TEST(a_release_needs_no_rights_to_the_queue), REAL_TEST(a_lock_is_given_with_a_proof),
+        REAL_TEST(scripts_touch_no_lock_of_others),       REAL_TEST(the_first_who_listens_is_next),
+        REAL_TEST(a_reservation_is_claimed_by_its_place), REAL_TEST(who_insists_takes_one_reservation),
+        REAL_TEST(a_look_that_is_due_strikes_off),        REAL_TEST(a_release_needs_no_rights_to_the_queue),
+        REAL_TEST(a_lock_is_given_with_a_proof),
     };
     return REAL_RUN("scripts", tests);
 }

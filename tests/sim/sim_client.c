@@ -430,7 +430,8 @@ static void check_counted(struct slot *slot)
         !claims(slot, client_present()))
         return;
     for (int s = 1; s <= nature.servers; s++)
-        if (server_has_denied(s, rli_lock_token(slot->lock)) && slot->lock->e[s - 1] > client_clock(slot->client, client_present()))
+        if (server_has_denied(s, rli_lock_token(slot->lock)) &&
+            slot->lock->e[node_of(slot->client, s)] > client_clock(slot->client, client_present()))
             violated("client %d counts on server %d, which said no", slot->client, s);
 }
 
@@ -481,7 +482,7 @@ static void check_claim(struct slot *slot)
 bool clients_know_clock(int server)
 {
     for (int c = 0; c < nature.clients; c++)
-        if (!clients[c].async || !clients[c].async->base.engine.nodes[server - 1].trust.skew.known)
+        if (!clients[c].async || !clients[c].async->base.engine.nodes[node_of(c, server)].trust.skew.known)
             return false;
     return true;
 }
@@ -1026,9 +1027,10 @@ static void make_async(struct client *client)
 {
     char urls[MAX_SERVERS * 32] = "";
     rl_options *options = &client->options;
+    int number = (int)(client - clients);
 
-    for (int s = 1; s <= nature.servers; s++)
-        snprintf(urls + strlen(urls), sizeof urls - strlen(urls), "%sredis://10.0.0.%d", s > 1 ? "," : "", s);
+    for (int i = 0; i < nature.servers; i++)
+        snprintf(urls + strlen(urls), sizeof urls - strlen(urls), "%sredis://10.0.0.%d", i ? "," : "", server_of(number, i));
     rl_options_init(options);
     options->queue = one_in(3) && !nature.calm ? RL_QUEUE_OFF : RL_QUEUE_ON;
     options->reserve_ms = between(nature.calm ? 100 : 10, nature.longest_reserve);
@@ -1042,7 +1044,7 @@ static void make_async(struct client *client)
     options->cleanup_timeout_ms = between(0, 250);
     options->quorum = (uint32_t)nature.quorum;
     options->fence = (uint32_t)nature.fence;
-    options->fence_node = (uint32_t)nature.servers / 2;
+    options->fence_node = (uint32_t)node_of(number, nature.servers / 2 + 1);
     options->trust = (uint32_t)nature.trust;
     options->max_ttl_ms = nature.trust == RL_TRUST_ALL ? 0 : nature.longest_lease;
     options->renew_batch = one_in(4) ? (uint32_t)between(1, 2) : 0;
@@ -1053,7 +1055,7 @@ static void make_async(struct client *client)
     if (rli_async_new(rl_version(), &loop, client, urls, options, &client->async, NULL) != RL_OK)
         violated("no client could be made");
     memset(&client->seen, 0, sizeof client->seen);
-    office_opens((int)(client - clients), client->async, options);
+    office_opens(number, client->async, options);
 }
 
 /* From a callback or not; ends what runs, with its callbacks. */

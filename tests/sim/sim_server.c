@@ -129,6 +129,10 @@ static struct answer publish(struct server *server, const char *channel, const c
 
 static void hello(int conn)
 {
+    if (nature.queues_apart && one_in(6)) {
+        say(conn, "-ERR unknown command 'HELLO'\r\n");
+        return;
+    }
     peers[conn].resp3 = true;
     say(conn, "%3\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n");
 }

@@ -216,16 +216,28 @@ void world_begin(uint64_t seed)
     draw_several(seed);
     draw_waiting(seed);
     draw_election(seed);
+    nature.queues_apart = !nature.calm && seed / 100 % 4 == 1;
     draw_trust();
     draw_replicas(seed);
-    note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s%s",
+    note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s%s%s",
          (unsigned long long)seed, nature.servers, nature.quorum, fences[nature.fence], nature.forgetful ? ", that forget" : "",
          nature.clients, nature.storm ? " that want the same" : "", nature.long_leases ? "long" : "short",
          nature.renewing ? ", renewed" : "", (long long)nature.delay_most / 1000, nature.may_kill ? "" : ", no CLIENT KILL",
          nature.hostile ? ", hostile servers" : "", nature.safe ? ", a quorum that is safe" : "",
          nature.clustered ? ", in cluster mode" : "", nature.several ? ", several locks at once" : "",
          nature.electing ? ", an election" : "", nature.calm ? ", no faults" : "", trusts[nature.trust],
-         nature.steps ? ", clocks that are stepped" : "", nature.replicas ? ", servers that become replicas" : "");
+         nature.steps ? ", clocks that are stepped" : "", nature.replicas ? ", servers that become replicas" : "",
+         nature.queues_apart ? ", queues apart" : "");
+}
+
+int server_of(int client, int node)
+{
+    return (node + (nature.queues_apart ? client : 0)) % nature.servers + 1;
+}
+
+int node_of(int client, int server)
+{
+    return (server + nature.servers - server_of(client, 0)) % nature.servers;
 }
 
 void world_end(void)

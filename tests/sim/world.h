@@ -50,6 +50,7 @@ struct nature {
     bool long_leases;   /* no ghost can hide behind its expiry */
     int fence;          /* enum rl_fence */
     bool storm;         /* all want the same lock */
+    bool queues_apart;  /* clients wait on different servers: their URLs differ in order, and some connections get no messages */
     bool clustered;     /* servers refuse calls about several locks */
     bool renewing;      /* most locks are renewed, and held over several leases */
     int names;          /* of locks */
@@ -65,6 +66,10 @@ struct nature {
     int64_t longest_lease, longest_reserve, longest_check; /* ms */
 };
 extern struct nature nature;
+
+/* Servers count from 1; a client's nodes from 0, in the order of its URLs. */
+int server_of(int client, int node);
+int node_of(int client, int server);
 
 /* ---- Servers (sim_server.c) -------------------------------------------------------------------------------------------------------- */
 

@@ -533,8 +533,30 @@ static void a_failed_claim_keeps_its_turn(void **state)
     assert_true(r.out.send == 7 && r.out.admitted);
 }
 
-/* Two waiters that each have their turn on another node keep each other out: so a turn ends, at times that differ, and the lock is tried for
- * without one. */
+/* S4.10: what was in its way may be reserved by other queues. Only who has its turn may take that. */
+static void the_second_claim_insists(void **state)
+{
+    struct run r;
+
+    (void)state;
+    assert_false(admitted(&r)->out.insists);
+    answer(&r, RLI_VOTE, 0, OTHER);
+    answer(&r, RLI_VOTE, 2, OTHER);
+    wake(&r);
+    assert_true(r.out.send == 7 && r.out.insists);
+
+    prepare(&r, 3)->m.place.hot = false;
+    event(&r, RLI_START);
+    assert_true(r.out.send == 7 && !r.out.insists);
+
+    prepare(&r, 3)->m.place.several = true; /* they have no second one */
+    r.m.place.name = 1;
+    event(&r, RLI_START);
+    answer(&r, RLI_VOTE, 1, YES);
+    assert_true(r.out.send == 7 && r.out.insists);
+}
+
+/* Another waiter may reach a node that this one does not: so a turn ends, and the lock is tried for without one. */
 static void a_turn_ends_in_the_end(void **state)
 {
     struct run r;
@@ -739,6 +761,7 @@ int main(void)
         cmocka_unit_test(busy_leads_into_the_queue),
         cmocka_unit_test(the_one_called_asks_for_votes),
         cmocka_unit_test(a_failed_claim_keeps_its_turn),
+        cmocka_unit_test(the_second_claim_insists),
         cmocka_unit_test(a_turn_ends_in_the_end),
         cmocka_unit_test(calls_are_followed_a_few_times),
         cmocka_unit_test(the_last_claim_keeps_nothing),
