@@ -314,6 +314,8 @@ void rli_election_campaign(rl_election *e, bool on, rli_instant now)
     e->campaigns = on;
     if (on)
         e->failed = 0;
+    else if (in_term(e) && e->term.told == RLI_TERM_WON) /* to its user it is a candidate still */
+        rli_term_resign(&e->term, 0, now);
     else
         withdraw(e, now);
     pthread_mutex_unlock(&e->mutex);
