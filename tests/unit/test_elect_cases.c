@@ -69,6 +69,22 @@ static void an_observer_that_was_away(void **state)
     end();
 }
 
+/* L12: until it is told that it leads, it is a candidate, and can withdraw. */
+static void withdraws_when_it_has_just_won(void **state)
+{
+    (void)state;
+    begin(3);
+    rl_election *e = an_election();
+    pass(100 * MS);
+    assert_int_equal(keepers(), 3);
+    rli_election_campaign(e, false, fake.now);
+    assert_int_equal(next_step(e), 0);
+    pass(100 * MS);
+    assert_int_equal(keepers(), 0);
+    end_election(e);
+    end();
+}
+
 /* L14: a candidate with a shorter lease does not take the lock of a leader with a longer one, also if that has died. */
 static void leases_of_all_lengths(void **state)
 {
@@ -201,6 +217,7 @@ int main(void)
         cmocka_unit_test(reconnects_while_winning),
         cmocka_unit_test(all_servers_forget),
         cmocka_unit_test(an_observer_that_was_away),
+        cmocka_unit_test(withdraws_when_it_has_just_won),
         cmocka_unit_test(leases_of_all_lengths),
         cmocka_unit_test(leases_of_all_lengths_and_a_restart),
         cmocka_unit_test(one_slow_call),
