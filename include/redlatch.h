@@ -142,7 +142,8 @@ typedef struct rl_options {
                                    rate error of both clocks and forward steps of a server's clock within a lease */
     uint32_t quorum;            /* 0 = majority; N/2 + 1 .. N. With Q of N, 2Q - N - 1 nodes may forget keys at once */
     uint32_t fence;             /* enum rl_fence; for requests that set none; RL_FENCE_DEFAULT = RL_FENCE_NONE */
-    uint32_t fence_node;        /* with RL_FENCE_NODE: the node that makes the token, by its place in the URLs, from 0 */
+    uint32_t fence_node;        /* with RL_FENCE_NODE: the node that makes the token, by its place in the URLs, from 0.
+                                   It must be the same server for all clients of a lock, or tokens can fall */
     uint32_t renew_batch;    /* 0 = 64; 1 .. 64; at most so many locks are renewed by one script call. If a server or proxy accepts
                              only one key a call (CROSSSLOT), the client notices it and uses 1 */
     uint32_t queue;          /* enum rl_queue. Since 0.2 */
