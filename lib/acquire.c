@@ -14,7 +14,7 @@ static const rli_span too_short_to_queue = 10 * RLI_MS;
 
 void rli_acquire_finish(struct rli_acquire *m, int status, struct rli_actions *out)
 {
-    if (status != RL_OK)
+    if (status != RL_OK || (m->place.taken && rli_place_is_unused(m)))
         rli_place_leave(m, out);
     m->state = RLI_ACQUIRE_DONE;
     m->wake = RLI_NEVER;
@@ -46,7 +46,8 @@ void rli_acquire_begin(struct rli_acquire *m, rli_instant now, struct rli_action
     out->fresh_token = true;
     out->send = rli_all(t);
     out->kind = single_step(m) ? RLI_GRANT : RLI_SET;
-    out->admitted = out->insists = m->place.admitted;
+    if (m->place.admitted)
+        rli_place_claim(m, out);
     m->place.go = m->place.passed_on = false;
 }
 
@@ -96,8 +97,7 @@ static void cleaned(struct rli_acquire *m, rli_instant now, struct rli_actions *
     m->place.in_vain = false;
 }
 
-/* Everything that a failed attempt may have left behind is released, before anything else is sent (S3.1); but where the lock was reserved
- * for us, and only a holder stands in our way, it stays so. Not one of several names: who waits for the others keeps nobody out (D11). */
+/* Everything that a failed attempt may have left behind is released, before anything else is sent (S3.1). */
 static void take_back(struct rli_acquire *m, int verdict, rli_instant now, struct rli_actions *out)
 {
     const struct rli_ballot *b = &m->ballot;
@@ -109,12 +109,7 @@ static void take_back(struct rli_acquire *m, int verdict, rli_instant now, struc
         if (b->open & rli_bit(i)) /* it was not waited for, and may be free */
             m->pause.free_in[i] = 0;
     out->clean = b->yes | b->unknown | b->open;
-    m->place.in_vain = rli_place_is_in_vain(&m->place, now);
-    out->keep = m->place.admitted && !m->place.in_vain && (verdict == RL_BUSY || again) && rli_place_lasts(m, now);
-    if (out->keep)
-        out->clean |= rli_bit(m->place.node);
-    else
-        rli_place_leave(m, out);
+    rli_place_failed(m, verdict == RL_BUSY || again, now, out);
     if (again) {
         m->repeated |= b->died;
         rli_acquire_begin(m, now, out);
@@ -124,7 +119,7 @@ static void take_back(struct rli_acquire *m, int verdict, rli_instant now, struc
         rli_acquire_finish(m, verdict, out);
         return;
     }
-    if (!out->keep) /* the same script tells how long the other's lease lasts, and whether it is a lock at all */
+    if (!m->place.doubts) /* the same script tells how long the other's lease lasts, and whether it is a lock at all */
         out->clean |= b->other & ~b->grace & ~m->asked_first & ~rli_pause_told(&m->pause, m->terms);
     m->to_clean = out->clean & (b->yes | b->other | (m->twins ? b->open : 0));
     m->state = RLI_ACQUIRE_CLEANING;
@@ -386,8 +381,6 @@ RLI_COLD static void clean_vote(struct rli_acquire *m, rli_instant now, const st
         b->failed |= bit;
         b->denied |= in->answer->denied ? bit : 0;
     }
-    if (in->node == m->place.node && in->answer->outcome == RL_NODE_HELD_BY_OTHER) /* no longer reserved for us */
-        m->place.admitted = false;
     if (m->verdict == RL_BUSY && !m->cut_short && rli_count(b->failed) > m->terms->nodes - m->terms->quorum)
         m->verdict = rli_ballot_failure(b);
     if (!m->to_clean)
@@ -473,6 +466,7 @@ void rli_acquire_step(struct rli_acquire *m, rli_instant now, const struct rli_i
             confirm_vote(m, now, in, out);
         break;
     case RLI_CLEANED:
+        rli_place_cleaned(m, now, in, out);
         if (m->state == RLI_ACQUIRE_CLEANING)
             clean_vote(m, now, in, out);
         break;

@@ -79,7 +79,7 @@ static void grant(struct rli_command *command, const struct rli_subject *subject
     number(command, grain(subject));
     if (subject->place)
         name_place(command, subject);
-    else if (subject->insists_on)
+    else if (subject->insists)
         word(command, "*");
 }
 
@@ -191,7 +191,7 @@ static void take_all(struct rli_command *command, enum rli_kind kind, const stru
     if (subject->place)
         name_place(command, subject);
     else
-        number(command, subject->insists_on);
+        word(command, "");
     if (fenced) {
         number(command, counter_px(ttl));
         number(command, again ? subject->fence : grain(subject));

@@ -56,7 +56,7 @@ struct rli_subject {
      * a second line: for how many ms the lock is to be reserved for it; or, if it may be given the lock itself, "<ms> <token>". */
     const char *place;
     size_t place_len;
-    uint32_t insists_on; /* without a place: the name, from 1, that is taken whomever it is reserved for; 0 = none */
+    bool insists;        /* RLI_GRANT without a place: whomever the lock is reserved for */
     rli_span waited;     /* since the call began */
     rli_span queue_life; /* how long the queue outlives the last look at it */
     bool due;            /* our time to look has come: who stands before us did not take a free lock */

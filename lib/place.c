@@ -21,13 +21,13 @@ void rli_place_leave(struct rli_acquire *m, struct rli_actions *out)
         out->clean |= rli_bit(m->place.node);
     out->leave |= m->place.taken;
     out->keep = false;
-    m->place.taken = m->place.admitted = false;
+    m->place.taken = m->place.admitted = m->place.doubts = false;
 }
 
 /* Our turn is of no use, and whoever took another place at once would be as far. Each turn ends at last: another waiter may reach a node that we
  * do not. Of several names one was reserved for us: if it is held all the same, on other nodes, its queue is of no use now; and if another one is
  * reserved for somebody else, that one perhaps wants ours. */
-bool rli_place_is_in_vain(const struct rli_place *place, rli_instant now)
+static bool is_in_vain(const struct rli_place *place, rli_instant now)
 {
     bool of_no_use = place->several && (place->passed_on || place->name == place->waited_for);
 
@@ -41,7 +41,7 @@ static void ask(struct rli_acquire *m, bool due, rli_instant now, struct rli_act
 
     m->state = RLI_ACQUIRE_PLACING;
     m->wake = rli_min(rli_add(now, m->terms->node_timeout), m->verdict == RLI_UNDECIDED ? half : m->deadline);
-    m->place.go = false;
+    m->place.go = m->place.looks = m->place.doubts = false;
     rli_ballot_open(&m->ballot, rli_bit(m->place.node));
     out->send = rli_bit(m->place.node);
     out->kind = rli_place_wins(m) ? RLI_WAIT : RLI_PLACE;
@@ -65,12 +65,59 @@ static int find_node(const struct rli_acquire *m, rli_instant now)
     return -1;
 }
 
-/* Not one of several names, which would keep others from it while we wait for another. Not on a node in grace, nor on one that took over for a
+/* Not one of several names, which would keep others from it while we wait for another (D11). Not on a node in grace, nor on one that took over for a
  * while: the others are back in the first queue. */
-bool rli_place_lasts(const struct rli_acquire *m, rli_instant now)
+static bool turn_lasts(const struct rli_acquire *m, rli_instant now)
 {
     int node = find_node(m, now);
     return !m->place.several && !(m->ballot.grace & rli_bit(m->place.node)) && (node < 0 || (uint32_t)node == m->place.node);
+}
+
+void rli_place_claim(struct rli_acquire *m, struct rli_actions *out)
+{
+    struct rli_place *p = &m->place;
+
+    out->admitted = true;
+    out->insists = p->rivals && rli_count(p->vacant | rli_bit(p->node)) >= m->terms->quorum;
+    p->vacant = 0;
+    p->rivals = false;
+}
+
+/* Where the lock was reserved for us, it stays so. */
+void rli_place_failed(struct rli_acquire *m, bool hopeful, rli_instant now, struct rli_actions *out)
+{
+    struct rli_place *p = &m->place;
+
+    p->in_vain = is_in_vain(p, now);
+    out->keep = p->admitted && !p->in_vain && hopeful && turn_lasts(m, now);
+    if (out->keep)
+        out->clean |= rli_bit(p->node);
+    else if (!p->doubts || !hopeful || p->name != p->waited_for)
+        rli_place_leave(m, out);
+}
+
+void rli_place_cleaned(struct rli_acquire *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
+{
+    struct rli_place *p = &m->place;
+    int outcome = in->answer->outcome;
+    bool taken = outcome == RL_NODE_HELD_BY_OTHER, sleeps = m->state == RLI_ACQUIRE_SLEEPING;
+
+    if (!p->admitted || (!sleeps && m->state != RLI_ACQUIRE_CLEANING))
+        return;
+    if (taken && in->node == p->node) { /* no longer reserved for us, so no release would wake us */
+        p->admitted = false;
+        if (sleeps && now < rli_acquire_latest_start(m))
+            (void)rli_place_take(m, now, out);
+    } else if (taken ? !in->answer->holder_len : outcome == RL_NODE_YES || outcome == RL_NODE_ABSENT) {
+        p->vacant |= rli_bit(in->node);
+        p->rivals |= taken;
+    }
+}
+
+/* Of several names, another one may have been in the way on that node. */
+bool rli_place_is_unused(const struct rli_acquire *m)
+{
+    return m->place.doubts || (m->place.several && !(m->ballot.yes & rli_bit(m->place.node)));
 }
 
 /* One place is enough for all of a client. The others need no more than their deadline. */
@@ -90,6 +137,10 @@ bool rli_place_take(struct rli_acquire *m, rli_instant now, struct rli_actions *
 {
     int node = find_node(m, now);
 
+    if (m->place.doubts) { /* we have it still */
+        ask(m, false, now, out);
+        return true;
+    }
     if (node < 0) /* nor is there a place to stand in line for */
         return false;
     if (m->place.behind) {
@@ -109,6 +160,7 @@ bool rli_place_take(struct rli_acquire *m, rli_instant now, struct rli_actions *
 void rli_place_look(struct rli_acquire *m, rli_instant now, struct rli_actions *out)
 {
     ask(m, now >= m->place.look_at, now, out);
+    m->place.looks = true;
 }
 
 void rli_place_turn(struct rli_acquire *m, rli_instant now, struct rli_actions *out)
@@ -119,9 +171,9 @@ void rli_place_turn(struct rli_acquire *m, rli_instant now, struct rli_actions *
     }
     m->place.admitted = true;
     m->place.followed = 0;
+    m->place.rivals = false;
     m->place.until = rli_add(now, m->terms->check + up_to(m, m->terms->check / 2));
     rli_acquire_begin(m, now, out);
-    out->insists = m->place.several; /* those have one try; the others begin with SET, which is cheaper than a script */
 }
 
 /* The first looks when the holder's lease has ended, each one behind it a little later: those before it shall have had their chance. */
@@ -137,17 +189,26 @@ static rli_instant next_look(struct rli_acquire *m, const struct rli_answer *ans
 /* The last look is as late as the last attempt would be. */
 void rli_place_stand(struct rli_acquire *m, rli_instant now, const struct rli_answer *answer, struct rli_actions *out)
 {
+    bool may_be_stale = m->terms->nodes > 1 && answer->rank == 0 && answer->holder_len;
+    bool began_here = m->verdict == RLI_UNDECIDED; /* no other node has said that it is held */
+
     m->verdict = RL_BUSY;
     m->cut_short = false;
     m->state = RLI_ACQUIRE_QUEUED;
     m->repeated = 0;
     m->place.asked = answer->sent;
     m->place.look_at = next_look(m, answer, now);
+    if (may_be_stale && began_here)
+        m->place.look_at = rli_min(m->place.look_at, rli_add(now, m->terms->reserve / 4));
     m->wake = rli_min(m->place.look_at, rli_acquire_latest_start(m));
-    if (m->place.go && now < m->deadline)
+    if (m->place.go && now < m->deadline) {
         rli_place_turn(m, now, out);
-    else if (m->wake <= now)
+    } else if (may_be_stale && m->place.looks && now < m->deadline) {
+        m->place.doubts = true;
+        rli_acquire_begin(m, now, out);
+    } else if (m->wake <= now) {
         rli_acquire_finish(m, RL_BUSY, out);
+    }
 }
 
 /* What may have come of the request is taken back, and another node is asked; without one, votes tell what there is to be told. A single node

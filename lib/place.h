@@ -5,7 +5,9 @@
  * only say when to try: who holds the lock is decided by votes (S4.5).
  *
  * Clients may differ in which node that is. Then the lock is reserved for several waiters, each on its node, and none of them may find a quorum
- * free. So whoever has its turn insists: on the other nodes a reservation counts as no key. */
+ * free. So whoever has its turn, and finds that no holder is in its way, insists: on the other nodes a reservation counts as no key.
+ *
+ * A key on the queue's node may be one that a release has not reached. So when the first waiter looks, it asks all nodes. */
 #ifndef RLI_PLACE_H
 #define RLI_PLACE_H
 
@@ -34,6 +36,10 @@ struct rli_place {
     bool in_vain;        /* our turn has come to nothing, and to take another place at once would do no better */
     bool go;             /* we were told so when we could not follow */
     uint32_t followed;   /* how often we tried at once in this turn, because we were told so */
+    uint32_t vacant;     /* nodes that had no holder after our last try in this turn ... */
+    bool rivals;         /* ... of which some were reserved for another */
+    bool looks;          /* we ask because our time to look has come ... */
+    bool doubts;         /* ... and then try for the lock out of turn, from our place */
     rli_instant look_at; /* when to look whether the lock is free, whatever we are told */
     rli_instant asked;   /* when the last request was sent that found us waiting */
 };

@@ -100,7 +100,7 @@ uint32_t rli_queue_keepers(const struct rli_op *op, rli_instant now)
 {
     const struct rli_engine *engine = op->engine;
     rli_span life = engine->env->trust ? op->lock->ttl + rli_lock_delay(op->lock) : 0;
-    uint32_t able = 0;
+    uint32_t able = 0, in_reach = 0;
 
     for (uint32_t i = 0; i < engine->env->terms.nodes; i++) {
         const struct rli_node *node = &engine->nodes[i];
@@ -108,7 +108,10 @@ uint32_t rli_queue_keepers(const struct rli_op *op, rli_instant now)
         bool mute = node->state == RLI_NODE_READY && !rli_node_channel(node);
         if (!mute && !rli_node_refuses(node, false, false, false, now, &why) && !rli_node_distrusts(node, life, now, &why))
             able |= rli_bit(i);
+        in_reach += !rli_node_out_of_reach(node, now);
     }
+    if (engine->env->terms.nodes > 1 && in_reach < engine->env->terms.quorum) /* our turn would only keep others out (S4.11) */
+        return 0;
     return able & ~engine->queueless;
 }
 

@@ -280,12 +280,11 @@ bool rli_round_build(const struct rli_round *round, uint32_t node, bool whole_sc
         subject.key_len = key.length;
     }
     subject.question = round->question;
+    subject.insists = round->insists;
     if ((slot->lock->queue && !is_plain(round, node)) || round->kind == RLI_TRY_QUEUE)
         name_queue(round, &subject, ret->queue);
     if (has_place(round, node))
         name_place(round, node, &subject);
-    else if (round->insists)
-        subject.insists_on = subject.several ? round->ticket->name : 1;
     rli_command_request(ret, rli_round_kind(round, node), &subject, slot->ttl + rli_lock_delay(slot->lock), whole_script);
     return true;
 }

@@ -198,7 +198,7 @@ static const char fenced_pass_text[] = RELEASE_COUNTER "local queue = KEYS[3]\n"
 
 /* Takes the lock for ARGV[3] ms if it is the turn of the place ARGV[1], else keeps the place: 1 = taken by the token ARGV[2]; 2 = there was
  * none, and it is reserved; {0, PTTL, how many stand before it, holder}. ARGV[4]: how long it has waited, in microseconds; [5]: ms of the
- * queue; [6]: 1 = its time to look has come, when those before it should have taken a free lock: they are struck off and told so, and who
+ * queue, at least; [6]: 1 = its time to look has come, when those before it should have taken a free lock: they are struck off and told so, and who
  * lives is back before the next look. It is also the claim of a reservation, and may be repeated. With the canary's key as ARGV[7], the
  * proof stands in place of 1 (D3). */
 static const char wait_text[] =
@@ -212,7 +212,7 @@ static const char wait_text[] =
     "    redis.call('ZADD', queue, string.format('%.0f', time[1] * 1000000 + time[2] - ARGV[4]), ARGV[1])\n"
     "    rank = redis.call('ZRANK', queue, ARGV[1])\n"
     "  end\n"
-    "  redis.call('PEXPIRE', queue, ARGV[5])\n"
+    "  if redis.call('PTTL', queue) < tonumber(ARGV[5]) then redis.call('PEXPIRE', queue, ARGV[5]) end\n"
     "  if value then return {0, redis.call('PTTL', KEYS[1]), rank, " HOLDER "} end\n"
     "  mine = rank == 0\n"
     "end\n"
@@ -306,8 +306,8 @@ static const char enrol_text[] = "local canary, time = redis.pcall('GET', KEYS[1
 
 /* Takes the ARGV[3] locks for ARGV[2] ms, or none: OK, or the fencing token if there are counters, which last ARGV[6] ms (ARGV[7]: as in a
  * grant). Otherwise it names the first that is held: "<its place, from 0> <ms left> <id> <label>", without an id if it is being passed on. The
- * one that is reserved for the place ARGV[5] is free; if that is a number i, the i-th one, whomever it is reserved for. With ARGV[4] = 1 they
- * are held elsewhere, and what is missing here is set again; then ARGV[7] is their fencing token.
+ * one that is reserved for the place ARGV[5] is free. With ARGV[4] = 1 they are held elsewhere, and what is missing here is set again; then
+ * ARGV[7] is their fencing token.
  * All is read and checked before anything is written, and the locks come last. If one cannot be written, those before it are deleted. */
 static const char take_all_text[] =
     "local token, ms, count, held, place, px = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3]), ARGV[4] == '1', ARGV[5], ARGV[6]\n"
@@ -318,7 +318,7 @@ static const char take_all_text[] =
     "  local waiter = value and string.match(value, " RESERVED ")\n"
     "  if value == token and held then\n"
     "    ours[i] = redis.call('PTTL', KEYS[i])\n"
-    "  elseif value and not (waiter and (held or waiter == place or i == tonumber(place))) then\n"
+    "  elseif value and not (waiter and (held or waiter == place)) then\n"
     "    return string.format('%d %d ', i - 1, redis.call('PTTL', KEYS[i])) .. " HOLDER "\n"
     "  end\n"
     "end\n"
@@ -433,14 +433,14 @@ const struct rli_script rli_scripts[RLI_SCRIPTS] = {
     [RLI_SCRIPT_STORE] = {store_text, sizeof store_text - 1, "30819c8d1e7e93de55b79732319a53337c664dc7"},
     [RLI_SCRIPT_PASS] = {pass_text, sizeof pass_text - 1, "cc23411b1dd93fdf3625a7c1850cd383b7864ed3"},
     [RLI_SCRIPT_FENCED_PASS] = {fenced_pass_text, sizeof fenced_pass_text - 1, "af795037e25e8daa207e1ad866ccb2d7489522ba"},
-    [RLI_SCRIPT_WAIT] = {wait_text, sizeof wait_text - 1, "12a35e15067bf0151dca38357feba39d0f9cb3b2"},
+    [RLI_SCRIPT_WAIT] = {wait_text, sizeof wait_text - 1, "de7945ff02192b317a4dbf316d5528991f284abe"},
     [RLI_SCRIPT_LEAVE] = {leave_text, sizeof leave_text - 1, "e4dd1bbd6f78b0810d23cfaf2c6e020156383a85"},
     [RLI_SCRIPT_TAKE] = {take_text, sizeof take_text - 1, "416e2840149cadfa896510af4bfe358fe2f76a70"},
     [RLI_SCRIPT_KEEP] = {keep_text, sizeof keep_text - 1, "ed004884fc45953f5c376d38540e0ecf4a9543b6"},
     [RLI_SCRIPT_INSPECT] = {inspect_text, sizeof inspect_text - 1, "b72e5890712ae1ccae3ba25bd233fb689ca0f93a"},
     [RLI_SCRIPT_TRY_QUEUE] = {try_queue_text, sizeof try_queue_text - 1, "cae861e989c595e2daeca32bea30e5eeaa8aacbb"},
     [RLI_SCRIPT_ENROL] = {enrol_text, sizeof enrol_text - 1, "71842d901e8c462cfaa19464600c6a5087eb47e5"},
-    [RLI_SCRIPT_TAKE_ALL] = {take_all_text, sizeof take_all_text - 1, "4410b075df473b028f36ee6ed9ec2c2d3799b7a6"},
+    [RLI_SCRIPT_TAKE_ALL] = {take_all_text, sizeof take_all_text - 1, "48d01a73a7c722ab43ed2fcdeebd1c7836d95827"},
     [RLI_SCRIPT_RELEASE_ALL] = {release_all_text, sizeof release_all_text - 1, "ad7703fc4a7decab738dac6e92a3647c0c5d27f3"},
     [RLI_SCRIPT_CONFIRM_ALL] = {confirm_all_text, sizeof confirm_all_text - 1, "2fcd3c40c3f1a5111324beffbf5573c7798198ad"},
     [RLI_SCRIPT_MINT_ALL] = {mint_all_text, sizeof mint_all_text - 1, "811da2cad6b265d33673b67293ffdffddb6350b8"},

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_queues.c - one lock with queues on several servers, because its clients list the URLs in different orders. A release reserves it for another
- * waiter on each server. That may cost them their order, but not the lock (S4.10). */
+/* test_queues.c - waiters that see their servers differently. That may cost them their order, but a free lock is still taken (S4.5). */
 #include "real.h"
 
 #include <stdatomic.h>
@@ -64,6 +63,7 @@ static rl_lock *held_everywhere(rl_client *client)
     return lock;
 }
 
+/* Each order of the URLs has its queue on another server, so a release reserves the lock for three waiters. */
 static void all_are_served(enum rl_fence fence, size_t names)
 {
     static struct party parties[3];
@@ -103,10 +103,54 @@ static void with_a_fence(void **state)
     all_are_served(RL_FENCE_QUORUM, 1);
 }
 
+/* These do not insist: a turn of theirs ends with its first try. */
 static void with_several_names(void **state)
 {
     (void)state;
     all_are_served(RL_FENCE_NONE, 2);
+}
+
+/* S4.10: the holder's release does not reach the server with the queue. */
+static void a_key_is_left_at_the_queue(void **state)
+{
+    (void)state;
+    rl_options options = options_with(SOON, SOON);
+    options.check_ms = 50;
+    struct party party = {.client = client_with(p.urls, &options), .names = 1};
+    int home = 0;
+
+    served = 0;
+    for (int i = 0; i < 3; i++)
+        hold(p.at[i], "rl:job", 0);
+    ts_equal(pthread_create(party.threads, NULL, take_turns, &party), 0);
+    while (!ts_wait_present(p.at[home], "{rl:job}:queue", 10))
+        home = (home + 1) % 3;
+    ts_del(p.at[(home + 1) % 3], "rl:job");
+    ts_del(p.at[(home + 2) % 3], "rl:job");
+    pthread_join(party.threads[0], NULL);
+    rl_client_free(party.client);
+    ts_equal(served, TURNS);
+    ts_check(ts_holds(p.at[home], "rl:job", foreign), "the other's key was touched");
+    ts_check(ts_wait_absent(p.at[home], "{rl:job}:queue", SOON), "a place is left");
+}
+
+/* S4.11: each of its turns would keep those out who can win, and it would come back as the oldest. */
+static void who_reaches_no_quorum_does_not_queue(void **state)
+{
+    (void)state;
+    rl_client *client = patient(p.urls);
+
+    hold(P1, "rl:job", 0);
+    ts_server_kill(P2);
+    ts_server_kill(P3);
+    for (int i = 0; i < 3; i++) { /* it learns that they are away, and that another wants the lock */
+        ts_check(refused(client, "job", LONG, 0, NULL) != RL_OK, "granted");
+        ts_equal(rl_client_check(client, NULL), RL_E_NO_QUORUM);
+    }
+    int64_t places = ts_calls(P1, "zadd");
+    ts_check(refused(client, "job", LONG, 200, NULL) != RL_OK, "granted");
+    rl_client_free(client);
+    ts_equal(ts_calls(P1, "zadd"), places);
 }
 
 int main(void)
@@ -115,6 +159,8 @@ int main(void)
         REAL_TEST(waiters_get_on),
         REAL_TEST(with_a_fence),
         REAL_TEST(with_several_names),
+        REAL_TEST(a_key_is_left_at_the_queue),
+        REAL_TEST(who_reaches_no_quorum_does_not_queue),
     };
     return REAL_RUN("queues", tests);
 }

@@ -6,7 +6,6 @@
 #include "answer.h"
 #include "codec.h"
 #include "command.h"
-#include "names.h"
 #include "real.h"
 
 #include <time.h>
@@ -293,7 +292,7 @@ static int try_all(bool full)
                 char heard[4096];
                 prepare(&keys[k], &queues[q], full);
                 about.due = request->due;
-                about.insists_on = request->insists;
+                about.insists = request->insists;
                 about.mode = request->fenced ? RLI_FENCE_QUORUM : RLI_FENCE_NONE;
                 about.fence = request->fenced && request->kind != RLI_GRANT ? 4711 : 0;
                 if (request->no_place)
@@ -375,21 +374,17 @@ static void a_reservation_is_claimed_by_its_place(void **state)
     disconnect_all();
 }
 
-/* S4.10: of several names, only the one in whose queue it had its turn; and never a lock. */
-static void who_insists_takes_one_reservation(void **state)
+/* Another waiter may look less often. */
+static void no_waiter_shortens_the_queues_life(void **state)
 {
-    static const struct rli_names names = {2, {{"a", 1}, {"b", 1}}};
-    char packed[256];
-    struct rli_subject both = {.key = packed, .several = true, .token = MINE, .token_len = sizeof MINE - 1, .nodes = 3};
+    struct rli_subject hasty = subject;
     (void)state;
     connect_all();
-    both.key_len = rli_names_pack(&names, "rl:", 3, packed);
-    for (int reserved = 0; reserved < 2; reserved++)
-        for (both.insists_on = 0; both.insists_on <= 2; both.insists_on++) {
-            ts_set_px(P1, "rl:b", reserved ? "~" LIVE : THEIRS, LONG);
-            ask(RLI_TAKE, &both);
-            ts_equal(ts_holds(P1, "rl:b", MINE), reserved && both.insists_on == 2);
-        }
+    hasty.queue_life = 1000 * RLI_MS;
+    ts_set_px(P1, KEY, THEIRS, LONG);
+    ask(RLI_PLACE, &subject);
+    ask(RLI_PLACE, &hasty);
+    ts_between(ts_pttl(P1, QUEUE), 1001, subject.queue_life / RLI_MS);
     disconnect_all();
 }
 
@@ -484,7 +479,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(scripts_touch_no_lock_of_others),       REAL_TEST(the_first_who_listens_is_next),
-        REAL_TEST(a_reservation_is_claimed_by_its_place), REAL_TEST(who_insists_takes_one_reservation),
+        REAL_TEST(a_reservation_is_claimed_by_its_place), REAL_TEST(no_waiter_shortens_the_queues_life),
         REAL_TEST(a_look_that_is_due_strikes_off),        REAL_TEST(a_release_needs_no_rights_to_the_queue),
         REAL_TEST(a_lock_is_given_with_a_proof),
     };

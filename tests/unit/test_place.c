@@ -14,6 +14,7 @@ struct run {
     rli_instant e[RL_MAX_NODES];
     rli_instant now, sent;
     uint32_t queueable, unsent;
+    uint32_t reserved; /* nodes whose key is no holder's */
     bool behind;
     struct rli_actions out;
 };
@@ -60,6 +61,7 @@ static void answer(struct run *r, enum rli_event event, uint32_t node, enum said
 {
     struct rli_answer answer = answer_of(said, r->sent, r->now);
     answer.reserved = said == YES && r->m.state == RLI_ACQUIRE_PLACING && r->terms.nodes > 1;
+    answer.holder_len = said == OTHER && !(r->reserved & rli_bit(node));
     step(r, &(struct rli_input){.event = event, .node = node, .answer = &answer});
 }
 
@@ -509,51 +511,101 @@ static void the_one_called_asks_for_votes(void **state)
     assert_true(r.out.send == 7 && r.out.kind == RLI_SET && r.out.admitted);
 }
 
+/* All nodes but the queue's refuse, and answer to the clean-up. */
+static void refused_elsewhere(struct run *r)
+{
+    answer(r, RLI_VOTE, 1, YES);
+    answer(r, RLI_VOTE, 0, OTHER);
+    answer(r, RLI_VOTE, 2, OTHER);
+    assert_true(r->out.keep && r->out.clean == 7 && !r->out.leave);
+    for (uint32_t node = 0; node < 3; node++)
+        answer(r, RLI_CLEANED, node, node == 1 ? YES : OTHER);
+}
+
 /* While a holder or a slow release is in its way, one waiter tries, and the others sleep. */
 static void a_failed_claim_keeps_its_turn(void **state)
 {
     struct run r;
 
     (void)state;
-    admitted(&r);
-    answer(&r, RLI_VOTE, 1, YES);
-    answer(&r, RLI_VOTE, 0, OTHER);
-    answer(&r, RLI_VOTE, 2, OTHER);
-    assert_true(r.out.keep && r.out.clean == 2 && !r.out.leave);
-    answer(&r, RLI_CLEANED, 1, YES);
+    refused_elsewhere(admitted(&r));
     assert_true(is_quiet(&r));
     assert_in_range(r.out.wake - r.now, MS, 2 * MS);
     wake(&r);
     assert_true(r.out.send == 7 && r.out.admitted);
 
-    answer(&r, RLI_VOTE, 0, OTHER); /* called during the pause, it tries at once */
-    answer(&r, RLI_VOTE, 2, OTHER);
-    assert_true(r.out.keep && r.out.clean == 2 && is_quiet(&r) == false);
+    refused_elsewhere(&r); /* called during the pause, it tries at once */
     told(&r, RLI_GO);
     assert_true(r.out.send == 7 && r.out.admitted);
 }
 
-/* S4.10: what was in its way may be reserved by other queues. Only who has its turn may take that. */
-static void the_second_claim_insists(void **state)
+/* S4.5: other queues may have reserved the lock, too. To take that while somebody holds it would only wake their waiters, one after the other. */
+static void it_insists_where_no_holder_is_in_the_way(void **state)
 {
     struct run r;
 
     (void)state;
-    assert_false(admitted(&r)->out.insists);
-    answer(&r, RLI_VOTE, 0, OTHER);
-    answer(&r, RLI_VOTE, 2, OTHER);
+    for (uint32_t quorum = 2; quorum <= 3; quorum++) {
+        assert_false(admitted(&r)->out.insists);
+        r.reserved = rli_bit(0);
+        refused_elsewhere(&r);
+        r.terms.quorum = quorum;
+        wake(&r);
+        assert_int_equal(r.out.insists, quorum == 2);
+    }
+    refused_elsewhere(admitted(&r));
     wake(&r);
-    assert_true(r.out.send == 7 && r.out.insists);
+    assert_false(r.out.insists);
+}
 
-    prepare(&r, 3)->m.place.hot = false;
-    event(&r, RLI_START);
-    assert_true(r.out.send == 7 && !r.out.insists);
+/* S4.10: the key on the queue's node may be one that a release has not reached. */
+static void the_first_one_looks_on_all_nodes(void **state)
+{
+    struct run r;
 
-    prepare(&r, 3)->m.place.several = true; /* they have no second one */
-    r.m.place.name = 1;
-    event(&r, RLI_START);
-    answer(&r, RLI_VOTE, 1, YES);
-    assert_true(r.out.send == 7 && r.out.insists);
+    (void)state;
+    answer(started(&r, 3), RLI_VOTE, 1, OTHER);
+    assert_true(is_quiet(&r) && r.out.wake == r.now + r.terms.reserve / 4);
+    wake(&r);
+    answer(&r, RLI_VOTE, 1, OTHER);
+    assert_true(r.out.send == 7 && !r.out.admitted && !r.out.leave);
+    answer(&r, RLI_VOTE, 0, OTHER); /* it is held: back to the same place */
+    answer(&r, RLI_VOTE, 1, OTHER);
+    assert_true(asks(&r, RLI_PLACE, 1) && !r.out.fresh_place && !r.out.leave && r.out.clean == 4);
+    answer(&r, RLI_VOTE, 1, OTHER);
+    assert_true(is_quiet(&r) && r.out.wake >= r.now + r.terms.check);
+
+    wake(&r); /* only the first does that: others would overtake it */
+    struct rli_answer second = answer_of(OTHER, r.sent, r.now);
+    second.rank = second.holder_len = 1;
+    step(&r, &(struct rli_input){.event = RLI_VOTE, .node = 1, .answer = &second});
+    assert_true(is_quiet(&r));
+
+    wake(&r);
+    answer(&r, RLI_VOTE, 1, OTHER);
+    answer(&r, RLI_VOTE, 0, YES);
+    answer(&r, RLI_VOTE, 2, YES);
+    assert_true(ended(&r, RL_OK) && r.out.leave && !r.out.clean);
+}
+
+/* S4.8: the queue's node refuses for another of the names, and the others grant. What stayed reserved there would hold up the next waiter. */
+static void several_leave_what_they_did_not_take(void **state)
+{
+    struct run r;
+
+    (void)state;
+    for (int taken = 0; taken < 2; taken++) {
+        prepare(&r, 3)->m.place.several = true;
+        r.m.place.name = 1;
+        event(&r, RLI_START);
+        answer(&r, RLI_VOTE, 1, YES);
+        answer(&r, RLI_VOTE, 1, taken ? YES : OTHER);
+        answer(&r, RLI_VOTE, 0, YES);
+        if (!taken)
+            answer(&r, RLI_VOTE, 2, YES);
+        assert_true(ended(&r, RL_OK));
+        assert_int_equal(r.out.leave, !taken);
+    }
 }
 
 /* Another waiter may reach a node that this one does not: so a turn ends, and the lock is tried for without one. */
@@ -570,7 +622,8 @@ static void a_turn_ends_in_the_end(void **state)
         answer(&r, RLI_VOTE, 2, OTHER);
         if (!r.out.keep)
             break;
-        answer(&r, RLI_CLEANED, 1, YES);
+        for (uint32_t node = 0; node < 3; node++)
+            answer(&r, RLI_CLEANED, node, node == 1 ? YES : OTHER);
         assert_in_range(r.now - began, 0, 10 * r.terms.check);
     }
     assert_true(r.out.leave);
@@ -591,10 +644,7 @@ static void calls_are_followed_a_few_times(void **state)
 
     (void)state;
     for (admitted(&r); followed < 100; followed++) {
-        answer(&r, RLI_VOTE, 1, YES);
-        answer(&r, RLI_VOTE, 0, OTHER);
-        answer(&r, RLI_VOTE, 2, OTHER);
-        answer(&r, RLI_CLEANED, 1, YES);
+        refused_elsewhere(&r);
         told(&r, RLI_GO);
         if (!r.out.send)
             break;
@@ -617,9 +667,8 @@ static void the_last_claim_keeps_nothing(void **state)
     told(&r, RLI_GO);
     assert_true(r.out.admitted);
     r.now += 3 * MS;
-    answer(&r, RLI_VOTE, 0, OTHER);
-    answer(&r, RLI_VOTE, 2, OTHER);
-    assert_true(ended(&r, RL_BUSY) && r.out.leave && !r.out.keep && r.out.clean == 2);
+    refused_elsewhere(&r);
+    assert_true(ended(&r, RL_BUSY) && r.out.leave && !r.out.keep);
 }
 
 /* Another took the queue's node, too: back into the queue. */
@@ -631,10 +680,19 @@ static void a_lost_reservation_ends_the_turn(void **state)
     admitted(&r);
     answer(&r, RLI_VOTE, 1, OTHER);
     answer(&r, RLI_VOTE, 0, OTHER);
-    assert_true(r.out.keep && r.out.clean == (2 | 4));
+    assert_true(r.out.keep && r.out.clean == 7);
     answer(&r, RLI_CLEANED, 0, OTHER);
     answer(&r, RLI_CLEANED, 1, OTHER);
     assert_true(asks(&r, RLI_PLACE, 1) && !r.out.leave);
+
+    admitted(&r); /* ... also if that node is the last to say so */
+    answer(&r, RLI_VOTE, 0, OTHER);
+    answer(&r, RLI_VOTE, 2, OTHER);
+    answer(&r, RLI_CLEANED, 0, OTHER);
+    answer(&r, RLI_CLEANED, 2, OTHER);
+    assert_true(is_quiet(&r));
+    answer(&r, RLI_CLEANED, 1, OTHER);
+    assert_true(asks(&r, RLI_PLACE, 1));
 }
 
 /* S4.11: who cannot win for another reason than a holder lets the next one try. */
@@ -761,7 +819,9 @@ int main(void)
         cmocka_unit_test(busy_leads_into_the_queue),
         cmocka_unit_test(the_one_called_asks_for_votes),
         cmocka_unit_test(a_failed_claim_keeps_its_turn),
-        cmocka_unit_test(the_second_claim_insists),
+        cmocka_unit_test(it_insists_where_no_holder_is_in_the_way),
+        cmocka_unit_test(the_first_one_looks_on_all_nodes),
+        cmocka_unit_test(several_leave_what_they_did_not_take),
         cmocka_unit_test(a_turn_ends_in_the_end),
         cmocka_unit_test(calls_are_followed_a_few_times),
         cmocka_unit_test(the_last_claim_keeps_nothing),
