@@ -365,7 +365,7 @@ static bool is_stopped(const rl_election *e)
     return e->stopped && *e->stopped && !e->withdrawn;
 }
 
-/* It was won, but nobody came in time to lead. */
+/* It was won, but nobody came in time to lead, or wants to any more. */
 static bool is_forfeited(const rl_election *e)
 {
     return e->lock && e->term.told == RLI_TERM_WON && e->term.step != RLI_TERM_WON;
@@ -390,7 +390,10 @@ static void tick(rl_election *e, rli_instant now)
         rli_keep_stop(&e->engine->keep, e->lock, now);
     if (is_forfeited(e)) {
         forfeit(e, now);
-        e->attended = e->engine->env->on_loop;
+        if (e->term.reason == RL_STOP_RESIGNED)
+            rest(e, now);
+        else
+            e->attended = e->engine->env->on_loop;
     }
     if (may_stand(e) && now >= stands_at(e))
         stand(e, now);

@@ -81,6 +81,9 @@ static void withdraws_when_it_has_just_won(void **state)
     assert_int_equal(next_step(e), 0);
     pass(100 * MS);
     assert_int_equal(keepers(), 0);
+    rli_election_campaign(e, true, fake.now);
+    pass(5000 * MS);
+    assert_int_equal(keepers(), 3);
     end_election(e);
     end();
 }
