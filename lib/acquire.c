@@ -46,7 +46,7 @@ void rli_acquire_begin(struct rli_acquire *m, rli_instant now, struct rli_action
     out->fresh_token = true;
     out->send = rli_all(t);
     out->kind = single_step(m) ? RLI_GRANT : RLI_SET;
-    if (m->place.admitted)
+    if (m->place.admitted || m->place.doubts)
         rli_place_claim(m, out);
     m->place.go = m->place.passed_on = false;
 }

@@ -28,7 +28,7 @@ void rli_place_stand(struct rli_acquire *m, rli_instant now, const struct rli_an
 void rli_place_turn(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
 void rli_place_refused(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
 
-/* An attempt in our turn begins. */
+/* An attempt from our place begins: in our turn, or when that may come at any moment. */
 void rli_place_claim(struct rli_acquire *m, struct rli_actions *out);
 /* An attempt has failed: our place is kept or left. hopeful: no more than a holder, or a broken connection, was in the way. */
 void rli_place_failed(struct rli_acquire *m, bool hopeful, rli_instant now, struct rli_actions *out);

@@ -78,7 +78,7 @@ void rli_place_claim(struct rli_acquire *m, struct rli_actions *out)
     struct rli_place *p = &m->place;
 
     out->admitted = true;
-    out->insists = p->rivals && rli_count(p->vacant | rli_bit(p->node)) >= m->terms->quorum;
+    out->insists = p->admitted && p->rivals && rli_count(p->vacant | rli_bit(p->node)) >= m->terms->quorum;
     p->vacant = 0;
     p->rivals = false;
 }
@@ -88,11 +88,16 @@ void rli_place_failed(struct rli_acquire *m, bool hopeful, rli_instant now, stru
 {
     struct rli_place *p = &m->place;
 
+    if (p->doubts && hopeful && p->name == p->waited_for) {
+        out->keep = !p->several;
+        m->cut_short = true; /* the look before it says more */
+        return;
+    }
     p->in_vain = is_in_vain(p, now);
     out->keep = p->admitted && !p->in_vain && hopeful && turn_lasts(m, now);
     if (out->keep)
         out->clean |= rli_bit(p->node);
-    else if (!p->doubts || !hopeful || p->name != p->waited_for)
+    else
         rli_place_leave(m, out);
 }
 

@@ -123,8 +123,8 @@ static void a_key_is_left_at_the_queue(void **state)
     for (int i = 0; i < 3; i++)
         hold(p.at[i], "rl:job", 0);
     ts_equal(pthread_create(party.threads, NULL, take_turns, &party), 0);
-    while (!ts_wait_present(p.at[home], "{rl:job}:queue", 10))
-        home = (home + 1) % 3;
+    for (int64_t end = ts_mono_ms() + SOON; !ts_wait_present(p.at[home], "{rl:job}:queue", 10); home = (home + 1) % 3)
+        ts_check(!ts_is_past(end), "it does not queue");
     ts_del(p.at[(home + 1) % 3], "rl:job");
     ts_del(p.at[(home + 2) % 3], "rl:job");
     pthread_join(party.threads[0], NULL);
@@ -132,6 +132,24 @@ static void a_key_is_left_at_the_queue(void **state)
     ts_equal(served, TURNS);
     ts_check(ts_holds(p.at[home], "rl:job", foreign), "the other's key was touched");
     ts_check(ts_wait_absent(p.at[home], "{rl:job}:queue", SOON), "a place is left");
+}
+
+/* S11.8: the last look ends in a vote, which names nobody. */
+static void who_gives_up_hears_who_holds(void **state)
+{
+    (void)state;
+    rl_client *client = patient(p.urls);
+    rl_lock *lock = held_everywhere(client);
+    rl_report *report = new_report();
+    bool named = false;
+
+    ts_equal(refused(client, "job", LONG, 100, report), RL_BUSY);
+    for (int i = 0; i < 3; i++)
+        named |= said(report, i).holder_left_ms > 0;
+    assert_true(named);
+    ts_equal(rl_release(lock), RL_OK);
+    rl_report_free(report);
+    rl_client_free(client);
 }
 
 /* S4.11: each of its turns would keep those out who can win, and it would come back as the oldest. */
@@ -160,6 +178,7 @@ int main(void)
         REAL_TEST(with_a_fence),
         REAL_TEST(with_several_names),
         REAL_TEST(a_key_is_left_at_the_queue),
+        REAL_TEST(who_gives_up_hears_who_holds),
         REAL_TEST(who_reaches_no_quorum_does_not_queue),
     };
     return REAL_RUN("queues", tests);

@@ -568,10 +568,10 @@ static void the_first_one_looks_on_all_nodes(void **state)
     assert_true(is_quiet(&r) && r.out.wake == r.now + r.terms.reserve / 4);
     wake(&r);
     answer(&r, RLI_VOTE, 1, OTHER);
-    assert_true(r.out.send == 7 && !r.out.admitted && !r.out.leave);
-    answer(&r, RLI_VOTE, 0, OTHER); /* it is held: back to the same place */
+    assert_true(r.out.send == 7 && r.out.admitted && !r.out.insists && !r.out.leave); /* its turn may come just now */
+    answer(&r, RLI_VOTE, 0, OTHER);                                                   /* it is held: back to the same place */
     answer(&r, RLI_VOTE, 1, OTHER);
-    assert_true(asks(&r, RLI_PLACE, 1) && !r.out.fresh_place && !r.out.leave && r.out.clean == 4);
+    assert_true(asks(&r, RLI_PLACE, 1) && !r.out.fresh_place && r.out.keep && !r.out.leave && r.out.clean == 4);
     answer(&r, RLI_VOTE, 1, OTHER);
     assert_true(is_quiet(&r) && r.out.wake >= r.now + r.terms.check);
 
