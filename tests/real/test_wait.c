@@ -701,6 +701,37 @@ static void a_turn_outlives_the_connection(void **state)
     ts_equal(ts_dbsize(P1), 0);
 }
 
+/* The waiter whose turn it is gives up. The next one of its client has no place yet, but came before another client's. */
+static void a_turn_goes_to_the_oldest(void **state)
+{
+    (void)state;
+    struct waiter first, second, youngest;
+    rl_cancel *cancel;
+    rl_options options = options_with(SOON, SOON);
+    options.check_ms = options.reserve_ms = 20 * LONG;
+    rl_client *client = client_with(ts_server_url(P1), &options), *other = client_with(ts_server_url(P1), &options);
+    hold(P1, "rl:wait", 0);
+    ts_equal(rl_cancel_new(client, &cancel), RL_OK);
+    waiter_start_with(&first, client, "wait", LONG, LONG, cancel);
+    await_standing(1);
+    waiter_start(&second, client, "wait", LONG, 2 * SOON);
+    await_waiting(client, 2);
+    waiter_start(&youngest, other, "wait", LONG, LONG);
+    await_standing(2);
+    ts_command(P1, "EVAL %s 2 rl:wait {rl:wait}:queue", /* the turn of the first; the youngest is so by more than any delay */
+               "redis.call('SET', KEYS[1], '~' .. string.match(redis.call('ZPOPMIN', KEYS[2])[1], '%C+')) "
+               "redis.call('ZINCRBY', KEYS[2], 60000000, redis.call('ZRANGE', KEYS[2], 0, 0)[1])");
+    rl_cancel_set(cancel);
+    ts_equal(waiter_join(&first), RL_CANCELED);
+    ts_equal(waiter_join(&second), RL_OK);
+    ts_equal(rl_release(second.lock), RL_OK);
+    ts_equal(waiter_join(&youngest), RL_OK);
+    ts_equal(rl_release(youngest.lock), RL_OK);
+    rl_cancel_free(cancel);
+    rl_client_free(client);
+    rl_client_free(other);
+}
+
 /* S4.10: where those before it do not look, the last waiter does so after its own time and two reservations; the queue is still there. */
 static void the_queue_outlives_the_latest_look(void **state)
 {
@@ -898,6 +929,7 @@ int main(void)
         REAL_TEST(a_forged_word_makes_no_holder),
         REAL_TEST(stopped_waiters_leave_the_queue),
         REAL_TEST(a_turn_outlives_the_connection),
+        REAL_TEST(a_turn_goes_to_the_oldest),
         REAL_TEST(a_place_without_an_answer_is_given_up),
         REAL_TEST(servers_that_forget_give_nothing_away),
         REAL_TEST(a_word_outlasts_the_grace),
