@@ -57,7 +57,13 @@ struct claim *log_claim(struct log *log, enum storm_front front, int name, int64
     claim->fence = rl_lock_fence(lock);
     atomic_store(&claim->until_ns, until);
     claim->from_ns = from;
+    atomic_fetch_add(&log->by_front[front], 1);
     return claim;
+}
+
+bool log_has_claims(struct log *log, uint64_t least)
+{
+    return atomic_load(&log->by_front[STORM_BLOCKING]) >= least && atomic_load(&log->by_front[STORM_EVENT]) >= least;
 }
 
 void log_heard(struct log *log, int client, int64_t begun_ns, const rl_report *report)
@@ -164,24 +170,23 @@ static void print_statuses(struct log *log)
 
 bool log_check(struct log *log, uint64_t least, bool forgetful)
 {
-    uint64_t count = atomic_load(&log->count), fronts[STORM_FRONTS] = {0}, extended = 0;
+    uint64_t count = atomic_load(&log->count), extended = 0;
     print_statuses(log);
     if (count > STORM_MAX_CLAIMS) {
         printf("FAIL: the log is full\n");
         return false;
     }
-    for (uint64_t i = 0; i < count; i++) {
-        fronts[log->claims[i].front]++;
+    for (uint64_t i = 0; i < count; i++)
         extended += log->claims[i].extended != 0;
-    }
     uint64_t overlaps = forgetful ? 0 : count_overlaps(log->claims, count), fallen;
     if (forgetful)
         qsort(log->claims, count, sizeof *log->claims, compare);
     fallen = log->steps ? 0 : count_fallen(log->claims, count);
     printf("claims: %" PRIu64 " blocking, %" PRIu64 " event; %" PRIu64 " extended; callbacks that blocked 300 ms: %" PRIu64
            "; overlaps: %" PRIu64 "; tokens that did not rise: %" PRIu64 "\n",
-           fronts[STORM_BLOCKING], fronts[STORM_EVENT], extended, (uint64_t)atomic_load(&log->blocked), overlaps, fallen);
-    if (fronts[STORM_BLOCKING] < least || fronts[STORM_EVENT] < least) {
+           (uint64_t)log->by_front[STORM_BLOCKING], (uint64_t)log->by_front[STORM_EVENT], extended,
+           (uint64_t)atomic_load(&log->blocked), overlaps, fallen);
+    if (!log_has_claims(log, least)) {
         printf("FAIL: a front has fewer than %" PRIu64 " claims\n", least);
         return false;
     }

@@ -33,6 +33,7 @@ struct log {
     bool steps;     /* clocks of servers are put forward: no fencing tokens, which follow them */
     atomic_uint_fast64_t seed;
     atomic_uint_fast64_t count; /* of claims */
+    atomic_uint_fast64_t by_front[STORM_FRONTS];
     atomic_uint_fast64_t blocked;
     atomic_uint_fast64_t statuses[STORM_FRONTS][STORM_CALLS][STORM_STATUSES];
     /* When the last call was begun in which that server granted that client a lock. */
@@ -51,6 +52,8 @@ void log_heard(struct log *log, int client, int64_t begun_ns, const rl_report *r
 void log_extended(struct claim *claim, const rl_lock *lock);
 void log_end(struct claim *claim); /* the holder stops acting: it begins to release the lock, or was told that it is lost */
 void log_status(struct log *log, enum storm_front front, enum storm_call call, int status);
+
+bool log_has_claims(struct log *log, uint64_t least); /* of each front */
 
 /* Prints what there is. False if a fencing token does not rise, if two claims of one name overlap (unless `forgetful`: servers lost
  * their keys, and tokens are all there is), or if a front claimed fewer than `least`. */

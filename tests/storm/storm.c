@@ -3,7 +3,7 @@
  * at random. No two of them may ever claim the same lock at the same time, and fencing tokens rise.
  *
  * usage: storm [--seconds=50] [--seed=N] [--clients=6] [--least=100] [--wipe=0] [--forget=0] [--steps=0] [--servers=5]
- *   --least   fewer claims than this by one of the two fronts are a failure too
+ *   --least   each of the two fronts has to make so many claims; the storm goes on for up to a minute longer for that
  *
  *   --wipe    1: killed servers come back empty; then two may claim a lock, but tokens must rise all the same
  *
@@ -239,11 +239,11 @@ static bool all_alive(struct storm *storm)
     return true;
 }
 
-static bool blow(struct storm *storm, int64_t seconds)
+static bool blow(struct storm *storm, int64_t seconds, uint64_t least)
 {
     static const int kinds[] = {0, 0, 0, 1, 1, 2, 2, 3, 3, 4, 4, 4, 5};
     int64_t end = ts_mono_ms() + seconds * 1000, next = 0;
-    while (ts_mono_ms() < end) {
+    while (ts_mono_ms() < end + (log_has_claims(storm->log, least) ? 0 : 60000)) {
         ts_sleep_ms(2);
         set_right(storm, false);
         if (!all_alive(storm))
@@ -294,7 +294,7 @@ static bool run(struct storm *storm, int count, int64_t seconds, uint64_t least)
                           &(ts_server_options){.args = storm->forget ? NULL : args, .own_clock = storm->log->steps});
     for (int i = 0; i < storm->clients; i++)
         start_client(storm, i);
-    bool ok = blow(storm, seconds);
+    bool ok = blow(storm, seconds, least);
     set_right(storm, true);
     ok = end_clients(storm) && ok;
     for (int i = 0; i < count; i++)

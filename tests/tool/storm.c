@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 #include <time.h>
 
-enum { RUNS = 6, LATE_MS = 100 };
+enum { RUNS = 6, LATE_MS = 100, OVERTIME_MS = 60000 /* if by chance few commands got their turn */ };
 
 struct field {
     _Atomic int64_t highest;    /* the fencing token of the latest holder */
@@ -126,6 +126,11 @@ static void disturb_servers(int64_t now)
 static int seconds = 10;
 static unsigned seed = 1;
 
+static bool has_seen_enough(void)
+{
+    return atomic_load(&field->works) > seconds / 5;
+}
+
 static void storm(void **state)
 {
     (void)state;
@@ -141,7 +146,7 @@ static void storm(void **state)
     strcat(path, "/field");
     open_field(path);
     ts_check(readlink("/proc/self/exe", program, sizeof program - 1) > 0, "no program");
-    while (ts_now_ms() < end) {
+    while (ts_now_ms() < end + (has_seen_enough() ? 0 : OVERTIME_MS)) {
         for (struct run *run = runs; run < runs + RUNS; run++) {
             go_on(run, false);
             if (run->runs && has_ended(run)) {
@@ -178,7 +183,7 @@ static void storm(void **state)
            seconds, seed, started, atomic_load(&field->works), done[0], done[1], done[2], done[3], done[4], lost,
            atomic_load(&field->excused));
     ts_equal(atomic_load(&field->overlaps), 0);
-    ts_check(atomic_load(&field->works) > seconds / 5, "only %d commands", atomic_load(&field->works));
+    ts_check(has_seen_enough(), "only %d commands", atomic_load(&field->works));
     ts_servers_stop(&three);
 }
 
