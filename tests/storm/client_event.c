@@ -143,7 +143,7 @@ static void begin(struct task *task)
     if (atomic_load(&contender->log->stop)) {
         task->idle = true;
         if (++contender->idle == TASKS)
-            event_base_loopbreak(contender->base);
+            event_base_loopexit(contender->base, NULL); /* unlike a break, that counts before the loop runs, too */
         return;
     }
     task->extensions = 0;
