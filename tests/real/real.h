@@ -253,6 +253,19 @@ static inline void await_calls(ts_server *server, const char *command, int64_t c
              (long long)ts_calls(server, command), command, (long long)count);
 }
 
+/* A waiter finds its place where the holder's key is: so it has to be on all servers, not on a majority alone. Those that are connected
+ * to are told by the call itself. */
+static inline rl_lock *taken_everywhere(rl_client *client, const char *name, int servers)
+{
+    char key[64];
+    snprintf(key, sizeof key, "rl:%s", name);
+    ts_equal(rl_client_check(client, NULL), RL_OK);
+    rl_lock *lock = taken(client, name, LONG);
+    for (int i = 0; i < servers; i++)
+        ts_check(ts_wait_present(p.at[i], key, SOON), "no holder on P%d", i + 1);
+    return lock;
+}
+
 /* Waits until so many acquisitions are under way: they have been begun, and wait in that order. */
 static inline void await_waiting(rl_client *client, uint64_t count)
 {

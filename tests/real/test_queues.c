@@ -53,22 +53,12 @@ static rl_client *beginning_with(int first, enum rl_fence fence)
     return client_with(urls, &options);
 }
 
-/* The lock on all servers, so that whoever comes has to queue. */
-static rl_lock *held_everywhere(rl_client *client)
-{
-    ts_equal(rl_client_check(client, NULL), RL_OK);
-    rl_lock *lock = taken(client, "job", LONG);
-    for (int i = 0; i < 3; i++)
-        ts_check(ts_wait_present(p.at[i], "rl:job", SOON), "no holder on P%d", i + 1);
-    return lock;
-}
-
 /* Each order of the URLs has its queue on another server, so a release reserves the lock for three waiters. */
 static void all_are_served(enum rl_fence fence, size_t names)
 {
     static struct party parties[3];
     rl_client *holder = beginning_with(0, fence);
-    rl_lock *lock = held_everywhere(holder);
+    rl_lock *lock = taken_everywhere(holder, "job", 3);
     int queues = 0;
 
     served = 0;
@@ -139,7 +129,7 @@ static void who_gives_up_hears_who_holds(void **state)
 {
     (void)state;
     rl_client *client = patient(p.urls);
-    rl_lock *lock = held_everywhere(client);
+    rl_lock *lock = taken_everywhere(client, "job", 3);
     rl_report *report = new_report();
     bool named = false;
 

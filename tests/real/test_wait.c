@@ -472,17 +472,6 @@ static void await_standing(int64_t count)
     ts_equal(standing(), count);
 }
 
-/* A waiter finds its place where the holder's key is: so it has to be on all servers, not on a majority alone. Those that are connected
- * to are told by the call itself. */
-static rl_lock *taken_everywhere(rl_client *client, int servers)
-{
-    ts_equal(rl_client_check(client, NULL), RL_OK);
-    rl_lock *lock = taken(client, "wait", LONG);
-    for (int i = 0; i < servers; i++)
-        ts_check(ts_wait_present(p.at[i], "rl:wait", SOON), "no holder on P%d", i + 1);
-    return lock;
-}
-
 static int64_t scripts_run(void)
 {
     int64_t count = 0;
@@ -503,7 +492,7 @@ static void first_come_first_served(const char *urls, int servers, bool one_clie
     options.check_ms = 20 * LONG; /* nobody looks by itself */
     for (int i = 0; i <= CROWD; i++)
         clients[i] = i && one_client ? clients[0] : client_with(urls, &options);
-    rl_lock *lock = taken_everywhere(clients[CROWD], servers);
+    rl_lock *lock = taken_everywhere(clients[CROWD], "wait", servers);
     for (int i = 0; i < CROWD; i++) {
         waiter_start(&waiters[i], clients[i], "wait", LONG, LONG);
         await_waiting(clients[i], one_client ? i + 1 : 1);
@@ -549,7 +538,7 @@ static void a_short_lease_is_handed_over(void **state)
     options.trust = RL_TRUST_ALL;
     options.check_ms = options.reserve_ms = 20 * LONG;
     rl_client *clients[2] = {client_with(ts_server_url(P1), &options), client_with(ts_server_url(P1), &options)};
-    rl_lock *lock = taken_everywhere(clients[0], 1);
+    rl_lock *lock = taken_everywhere(clients[0], "wait", 1);
     for (int i = 1; i <= TURNS; i++) {
         char before[160];
         snprintf(before, sizeof before, "%s", rl_lock_token(lock));
@@ -579,7 +568,7 @@ static void a_renewed_lock_is_handed_over(void **state)
     (void)state;
     options.reserve_ms = RESERVE;
     struct waiter waiter = {.client = client_with(ts_server_url(P1), &options)};
-    rl_lock *lock = taken_everywhere(waiter.client, 1);
+    rl_lock *lock = taken_everywhere(waiter.client, "wait", 1);
     waiter.request =
         (rl_request){.size = sizeof(rl_request), .name = "wait", .name_len = 4, .ttl_ms = 20 * LONG, .wait_ms = LONG, .renew = 1};
     ts_equal(pthread_create(&waiter.thread, NULL, wait_in_thread, &waiter), 0);
@@ -615,7 +604,7 @@ static void a_lock_is_handed_over_with_the_canary(void **state)
     options.trust = RL_TRUST_AUTO;
     options.reserve_ms = 20 * LONG;
     rl_client *client = client_with(ts_server_url(P1), &options);
-    rl_lock *lock = taken_everywhere(client, 1);
+    rl_lock *lock = taken_everywhere(client, "wait", 1);
     while (scripts != 1) {
         waiter_start(&waiter, client, "wait", LONG, LONG);
         await_standing(1);
@@ -665,7 +654,7 @@ static void stopped_waiters_leave_the_queue(void **state)
     rl_options options = options_with(SOON, SOON);
     options.queue = RL_QUEUE_ON;
     rl_client *client = client_with(p.urls, &options);
-    rl_lock *lock = taken_everywhere(client, 3);
+    rl_lock *lock = taken_everywhere(client, "wait", 3);
     for (int i = 0; i < CROWD; i++)
         waiter_start(&waiters[i], client, "wait", LONG, LONG);
     await_waiting(client, CROWD);
@@ -855,7 +844,7 @@ static void a_server_that_forgot_keeps_no_queue(void **state)
     options.queue = RL_QUEUE_ON;
     options.trust = RL_TRUST_AUTO;
     rl_client *client = client_with(p.urls, &options);
-    rl_lock *before = taken_everywhere(client, 3);
+    rl_lock *before = taken_everywhere(client, "wait", 3);
     ts_command(P2, "FLUSHALL");
     ts_equal(rl_release(taken(client, "notices", LONG)), RL_OK);
     for (int i = 0; i < NAMES; i++) {
@@ -885,7 +874,7 @@ static void an_imported_lock_is_passed_on(void **state)
     (void)state;
     struct waiter waiter;
     rl_client *first = patient(p.urls), *second = patient(p.urls);
-    rl_lock *lock = taken_everywhere(first, 3), *import = NULL;
+    rl_lock *lock = taken_everywhere(first, "wait", 3), *import = NULL;
     waiter_start(&waiter, second, "wait", LONG, LONG);
     await_standing(1);
     ts_equal(rl_lock_import(second, "wait", 4, rl_lock_token(lock), 0, &import), RL_OK);
