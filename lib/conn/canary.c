@@ -195,13 +195,14 @@ bool rli_node_had_its_data(const struct rli_node *node, const struct rli_request
 
 static bool is_same_lineage(struct rli_node *node, const struct rli_reply *reply)
 {
-    const char *run = node->conn.greeting.sight.run, *known = strrchr(run, ':'), *data;
+    const struct rli_sight *sight = &node->conn.greeting.sight;
+    const char *known = strrchr(sight->run, ':'), *data;
     size_t length = reply->type == RLI_BULK ? rli_field(reply->text, "master_replid", &data) : 0;
     bool same = !length || (node->env->trust == RLI_TRUST_AUTO && rli_has_own_data(reply->text));
 
     node->conn.replica = length && rli_is_replica(reply->text);
-    known = known ? known + 1 : run;
-    if (rli_is_busy(reply) || (!same && (strlen(known) != length || memcmp(known, data, length) != 0)))
+    known = known ? known + 1 : sight->run;
+    if ((!length && sight->has_replid) || (!same && (strlen(known) != length || memcmp(known, data, length) != 0)))
         return false;
     /* A replica keeps its id until the other's data has come, which may be at any moment. */
     node->conn.master_at = node->conn.replica ? RLI_GONE : node->trust.lineage.sent;

@@ -133,6 +133,7 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, ui
     sight->own_data = what == GREET_DATA && rli_has_own_data(reply->text);
     if (!length || length > room)
         return;
+    sight->has_replid = what == GREET_DATA;
     sight->run[at] = ':';
     at += at > 0;
     memcpy(sight->run + at, id, length);
@@ -166,6 +167,14 @@ static bool is_curious(const char *hello)
     return version && sscanf(version + sizeof field - 1, "%d.%d", &major, &minor) == 2 && major * 100 + minor >= 702;
 }
 
+/* A server that has INFO must not be taken for one without an id because of one stray reply: a rollback would go unnoticed. */
+static bool misses_an_id(struct rli_greeting *greeting, const struct rli_reply *reply)
+{
+    greeting->info_read |= reply->type == RLI_BULK;
+    greeting->info_missed |= reply->type != RLI_BULK && !rli_is_refusal(reply);
+    return greeting->info_read && greeting->info_missed;
+}
+
 enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const struct rli_reply *reply, struct rli_peer *self,
                                        struct rli_failure *failure)
 {
@@ -180,6 +189,11 @@ enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const stru
         /* A cluster node lacks that database. The second wording is that of Valkey 9, whose clusters can have several. */
         failure->misrouted = what == GREET_SELECT && greeting->cluster &&
                              (strstr(reply->text, "cluster mode") || strstr(reply->text, "out of range"));
+        return RLI_GREETED_NOT;
+    }
+    if ((what == GREET_RUN || what == GREET_DATA) && misses_an_id(greeting, reply)) {
+        static const char stray[] = "unexpected reply to INFO";
+        rli_failure_note(failure, RL_NODE_ERROR, 0, stray, sizeof stray - 1);
         return RLI_GREETED_NOT;
     }
     /* In a transaction, or behind a reply that was still on its way, every reply would be taken for that of another request. */

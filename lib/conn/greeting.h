@@ -31,6 +31,7 @@ struct rli_sight {
     bool redirected;        /* ... because the key belongs elsewhere in its cluster */
     bool cluster_down;
     bool replica;
+    bool has_replid;
     bool own_data; /* as far as it knows, it has not been a replica */
 };
 
@@ -38,6 +39,8 @@ struct rli_greeting {
     struct rli_sight sight;
     uint8_t commands[RLI_MAX_GREETING];
     uint8_t count, answered;
+    bool info_read;   /* a section of INFO has come */
+    bool info_missed; /* one has neither come nor been refused */
     bool enrols;      /* all was answered, but the canary is still to be written */
     bool hello;       /* HELLO is said, and its answer awaited */
     bool resp3;       /* ... and was obeyed */

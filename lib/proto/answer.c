@@ -39,6 +39,11 @@ bool rli_is_withheld(const struct rli_reply *reply)
                                     (strcasestr(reply->text, "unknown command") || strcasestr(reply->text, "unsupported command")));
 }
 
+bool rli_is_refusal(const struct rli_reply *reply)
+{
+    return rli_is_withheld(reply) || is_error(reply, "ERR");
+}
+
 bool rli_is_fatal(const struct rli_reply *reply)
 {
     return is_error(reply, "ERR max number of clients") || is_error(reply, "DENIED");

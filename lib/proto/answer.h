@@ -37,6 +37,8 @@ bool rli_is_redirect(const struct rli_reply *reply);
 bool rli_is_loading(const struct rli_reply *reply);
 bool rli_is_moved(const struct rli_reply *reply); /* the key belongs to another server of a cluster */
 bool rli_is_busy(const struct rli_reply *reply);  /* a long script runs */
+/* A command is denied or not supported, so asking again is of no use. Proxies word that in many ways, but all with the code ERR. */
+bool rli_is_refusal(const struct rli_reply *reply);
 
 /* The reply to TIME in nanoseconds, or 0 if it is malformed. Envoy, for example, sends all microseconds since 1970 as the second number. */
 rli_instant rli_time_from_reply(const struct rli_reply *reply);

@@ -599,7 +599,7 @@ static void run_script(struct server *server, int conn, int script, int argc, ch
         note_answer(conn, script, keys, argv);
         reply_value(conn);
     } else {
-        int length = snprintf(bytes, sizeof bytes, "-ERR %.200s\r\n", lua_tostring(lua, -1));
+        int length = snprintf(bytes, sizeof bytes, "-ERR Error running script: %.200s\r\n", lua_tostring(lua, -1));
         net_reply(conn, bytes, (size_t)length);
     }
     lua_pop(lua, 1);

@@ -49,6 +49,7 @@ struct server {
     const char *faulty_key;      /* its renewal comes to an error of its own */
     int run;                     /* how often it was started again */
     int data;                    /* its replication id; 0: it tells none */
+    const char *says_of_lineage; /* to the next INFO replication */
     bool replica;                /* it says so with that id */
     int infos;                   /* how often it was asked for that, or its run */
     rli_span ahead;              /* of its clock */
@@ -491,6 +492,9 @@ static inline void serve_command(struct server *s, struct conn *c, const ts_word
         bool whole;
         s->loaded[script_of(w->word[2], w->len[2], &whole)] = true;
         answer(c, "$3\r\nsha\r\n");
+    } else if (ts_resp_is(w, "INFO replication") && s->says_of_lineage) {
+        answer(c, "%s", s->says_of_lineage);
+        s->says_of_lineage = NULL;
     } else if (ts_resp_is(w, "INFO")) {
         int length = snprintf(text, sizeof text, "# Server\r\nrun_id:run-%d", (int)(s - net.servers));
         snprintf(text + length, sizeof text - (size_t)length, s->run ? "-%d\r\n" : "\r\n", s->run);

@@ -377,6 +377,45 @@ static void a_replica_with_its_old_id_is_no_master(void **state)
     }
 }
 
+static const char *const stray_replies[] = {"-LOADING Redis is loading\r\n", "-TRYAGAIN later\r\n", "+WHAT\r\n", ":1\r\n"};
+
+/* The server has loaded older data with the same canary, and one reply to INFO is neither an answer nor a refusal. */
+static void a_stray_reply_to_info_hides_no_rollback(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof stray_replies / sizeof *stray_replies; i++) {
+        for (int greeted = 0; greeted < 2; greeted++) {
+            begin_with_lineage();
+            pass(600 * MS);
+            net.servers[0].data++;
+            net.servers[0].says_of_lineage = stray_replies[i];
+            if (greeted) {
+                restart(0, false);
+                net.servers[0].run--; /* only the connection has ended */
+                settle();
+            }
+            assert_int_not_equal(try_now("a"), RL_OK);
+            assert_null(net.servers[0].says_of_lineage);
+            pass(SOON * MS);
+            assert_int_equal(try_now("a"), RL_BUSY);
+            pass(GRACE * MS);
+            assert_int_equal(try_now("a"), RL_OK);
+            end();
+        }
+    }
+}
+
+static void a_server_may_refuse_one_section_of_info(void **state)
+{
+    (void)state;
+    begin_trusting(1, RL_TRUST_AUTO);
+    net.servers[0].says_of_lineage = "-ERR no such section\r\n";
+    assert_int_equal(try_now("a"), RL_OK);
+    assert_null(net.servers[0].says_of_lineage);
+    expect_log(0, "NO CANARY, ENROL, SET a#1 OK, CANARY");
+    end();
+}
+
 /* ---- Those who hold locks ---------------------------------------------------------------------------------------------------------------- */
 
 /* G3, G4. */
@@ -740,6 +779,8 @@ int main(void)
         cmocka_unit_test(a_holder_is_allowed_it_later),
         cmocka_unit_test(a_denied_canary_is_seldom_asked_for),
         cmocka_unit_test(a_replica_with_its_old_id_is_no_master),
+        cmocka_unit_test(a_stray_reply_to_info_hides_no_rollback),
+        cmocka_unit_test(a_server_may_refuse_one_section_of_info),
         cmocka_unit_test(answers_that_wrote_nothing_prove_nothing),
         cmocka_unit_test(a_slow_grant_is_asked_about),
         cmocka_unit_test(a_write_after_a_silence_proves_nothing),
