@@ -50,7 +50,7 @@ static int64_t protected_until(const struct office *office)
     return e && e->lock ? rli_lock_valid_until(e->lock) : office->promised;
 }
 
-/* I1: while somebody works as the leader and is protected, nobody else may. */
+/* V1: while somebody works as the leader and is protected, nobody else may. */
 static void check_alone(const struct office *office)
 {
     for (int c = 0; c < nature.clients && world_excludes(); c++) {
@@ -67,7 +67,7 @@ static bool is_older(struct value a, struct value b)
     return a.term < b.term || (a.term == b.term && a.seq < b.seq);
 }
 
-/* I5: whoever looks finds nothing older than what was noted before. */
+/* V5: whoever looks finds nothing older than what was noted before. */
 static void check_read(const struct office *office, struct value least)
 {
     const struct rli_record *record = &office->election->herald.view.record;
@@ -77,7 +77,7 @@ static void check_read(const struct office *office, struct value least)
                  (long long)record->term, (long long)least.seq, (long long)least.term);
 }
 
-/* I2: terms rise. And the successor gets what the last leader knew to be noted (L18). */
+/* V2: terms rise. And the successor gets what the last leader knew to be noted (L18). */
 static void check_term(const struct office *office, const rl_election_event *event)
 {
     if (!nature.hostile && term_count && terms[term_count - 1] >= event->term)
@@ -88,7 +88,7 @@ static void check_term(const struct office *office, const rl_election_event *eve
         terms[term_count++] = event->term;
 }
 
-/* I3 (S10.6): LEADING first and once; then each step at most once, in order; one end. FREE only after the confirmation (S10.3). */
+/* V3 (S10.6): LEADING first and once; then each step at most once, in order; one end. FREE only after the confirmation (S10.3). */
 static void check_order(const struct office *office, const rl_election_event *event)
 {
     int kind = event->kind, last = office->last;
@@ -105,7 +105,7 @@ static void check_order(const struct office *office, const rl_election_event *ev
                  (long long)office->term);
 }
 
-/* I5: what an observer is told was proclaimed, and it never goes back. */
+/* V5: what an observer is told was proclaimed, and it never goes back. */
 static void check_seen(struct office *office, const rl_leader *leader)
 {
     struct value seen = {leader->term, leader->seq};
@@ -124,7 +124,7 @@ static void check_seen(struct office *office, const rl_leader *leader)
         violated("client %d sees a leader of term %lld, which there never was", office->client, (long long)leader->term);
 }
 
-/* I6: once all is quiet, the next leader comes soon after the last. */
+/* V6: once all is quiet, the next leader comes soon after the last. */
 static void check_gap(void)
 {
     if (quiet && !nature.hostile && client_present() > led_at + longest_gap)
@@ -391,7 +391,7 @@ static void retire(void *arg)
     act_later(office, 50 * MS);
 }
 
-/* And a last look at I6. */
+/* And a last look at V6. */
 void offices_close(void)
 {
     int candidates = 0;
@@ -411,7 +411,7 @@ static void check_key(int server, const char *key, const char *value)
         violated("nobody wants to lead, and server %d keeps %s (%.8s)", server, key, value);
 }
 
-/* I4: whoever gives up leaves no key behind; it is not the end of a lease that deletes it. */
+/* V4: whoever gives up leaves no key behind; it is not the end of a lease that deletes it. */
 void offices_check(void)
 {
     if (!nature.hostile)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_elect.h - an election in a simulated world: each client stands for the same office, and its user works as a leader does: stops late or never,
- * resigns, proclaims, looks at the term of another. What must hold is in sim_elect.c, by the names I1 to I6. */
+ * resigns, proclaims, looks at the term of another. What must hold is in sim_elect.c, by the names V1 to V6. */
 #ifndef SIM_ELECT_H
 #define SIM_ELECT_H
 

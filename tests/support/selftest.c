@@ -933,7 +933,7 @@ static void test_proxy_holds(void **state)
 {
     (void)state;
     ts_proxy *proxy = open_proxy();
-    /* R6: hold, cut, deliver later */
+    /* U6: hold, cut, deliver later */
     ts_conn *conn = open_conn(ts_proxy_port(proxy));
     ask(conn, "PING", "PONG");
     ts_proxy_hold(proxy);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Check that docs/protocol.md defines every rule that the sources cite, and every Lua script.
+"""Check that docs/protocol.md defines every rule that the sources cite, each once, and every Lua script.
 
 Product code may cite only rules; tests may also cite the test scenarios. The check first runs on
 small trees with known faults, to show that it finds them.
@@ -13,12 +13,13 @@ from __future__ import annotations
 import re
 import sys
 import tempfile
+from collections import Counter
 from pathlib import Path
 
 # Not ids: compiler flags, escapes and variables (by the preceding character), C11 and C1 control
 # codes, and the names of test servers (P1).
 ID = r"(?<![-\w%$\\])(?:[ABD-OQ-Z][1-9]\d?(?:\.\d+|b)?|design \d+)\b"
-DEFINITION = re.compile(rf"^(?:\* \*\*|### )({ID})", re.MULTILINE)
+DEFINITION = re.compile(rf"^(?:\* \*\*|### )({ID}'?)", re.MULTILINE)
 PRODUCT = ("lib", "include", "tools", "examples")
 SUFFIXES = {".c", ".h", ".cpp", ".hpp", ".lua", ".py", ".sh", ".pml", ".toml", ".md", ".build"}
 
@@ -38,10 +39,9 @@ def citations(root: Path, directory: str) -> list[tuple[str, str]]:
 def check(root: Path) -> tuple[list[str], int]:
     """The problems, and the number of citations."""
     document = (root / "docs/protocol.md").read_text(encoding="utf-8")
-    rules_part, _, scenarios_part = document.partition("\n## Test scenarios\n")
-    rules = set(DEFINITION.findall(rules_part))
-    everything = rules | set(DEFINITION.findall(scenarios_part))
-    problems = []
+    rules = Counter(DEFINITION.findall(document.partition("\n## Test scenarios\n")[0]))
+    everything = Counter(DEFINITION.findall(document))
+    problems = [f"{name} is defined {count} times" for name, count in everything.items() if count > 1]
     total = 0
     for directories, defined in ((PRODUCT, rules), (("tests",), everything)):
         cited = [citation for name in directories for citation in citations(root, name)]
@@ -69,6 +69,7 @@ def self_test() -> None:
         ({"lib/a.c": "/* S1.10 */\n"}, ["lib/a.c:1: S1.10 is not defined"]),
         ({"lib/a.c": "/* A1 */\n"}, ["lib/a.c:1: A1 is not defined"]),
         ({"tests/a.c": "\n/* design 7 */\n"}, ["tests/a.c:2: design 7 is not defined"]),
+        ({"docs/protocol.md": sound["docs/protocol.md"] + "* **S1.1** Case.\n"}, ["S1.1 is defined 2 times"]),
         ({"tests/a.c": ""}, ["no citation found in tests"]),
         ({"lib/proto/script.h": "    RLI_SCRIPT_GIVE,\n"}, ["script give is not described"]),
         ({"lib/proto/script.h": ""}, ["no script found in lib/proto/script.h"]),

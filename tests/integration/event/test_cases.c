@@ -14,7 +14,7 @@ static int64_t brief(void)
 
 /* ---- Acquire ----------------------------------------------------------------------------------------------------------------- */
 
-/* A3, R3 */
+/* A3, U3 */
 static void with_a_stopped_node(bool warm)
 {
     struct loop loop;
@@ -368,7 +368,7 @@ static void restarted_one_after_the_other(void **state)
 
 /* ---- Release ----------------------------------------------------------------------------------------------------------------- */
 
-/* R1, S6.2 */
+/* U1, S6.2 */
 static void released_too_late(void **state)
 {
     (void)state;
@@ -388,7 +388,7 @@ static void released_too_late(void **state)
     loop_end(&loop);
 }
 
-/* R2, E2 */
+/* U2, E2 */
 static void released_after_another_took_over(void **state)
 {
     (void)state;
@@ -412,7 +412,7 @@ static void released_after_another_took_over(void **state)
     loop_end(&loop);
 }
 
-/* R3: with nodes stopped at the release, they are cleaned when they wake. */
+/* U3: with nodes stopped at the release, they are cleaned when they wake. */
 static void stopped_at_the_release(void **state)
 {
     (void)state;
@@ -430,7 +430,7 @@ static void stopped_at_the_release(void **state)
     loop_end(&loop);
 }
 
-/* R6, S3.3: SET and release lie before a stopped server when the client ends. */
+/* U6, S3.3: SET and release lie before a stopped server when the client ends. */
 static void a_stopped_node_whose_client_is_gone(void **state)
 {
     (void)state;
@@ -449,7 +449,7 @@ static void a_stopped_node_whose_client_is_gone(void **state)
     ts_equal(ts_dbsize(P1), 0);
 }
 
-/* R6, S3.4: something on the way holds the SET when the connection breaks; that connection is killed. */
+/* U6, S3.4: something on the way holds the SET when the connection breaks; that connection is killed. */
 static void a_held_set_of_a_broken_connection(void **state)
 {
     (void)state;

@@ -21,9 +21,9 @@ static void await_end(rl_lock *lock)
     ts_check(ts_eventually(SOON, is_over, lock), "the lease does not end");
 }
 
-/* ---- R1, R2: the lease is over ----------------------------------------------------------------------------------------------- */
+/* ---- U1, U2: the lease is over ----------------------------------------------------------------------------------------------- */
 
-/* R1, S6.3 */
+/* U1, S6.3 */
 static void released_too_late(void **state)
 {
     (void)state;
@@ -70,7 +70,7 @@ static void released_before_the_servers_end_it(void **state)
     rl_client_free(client);
 }
 
-/* R2 */
+/* U2 */
 static void released_after_another_took_over(void **state)
 {
     (void)state;
@@ -176,9 +176,9 @@ static void a_hash_took_its_place(void **state)
     rl_report_free(report);
 }
 
-/* ---- R3, R5: nodes that do not answer ---------------------------------------------------------------------------------------- */
+/* ---- U3, U5: nodes that do not answer ---------------------------------------------------------------------------------------- */
 
-/* R3 */
+/* U3 */
 static void a_stopped_node_is_not_waited_for(void **state)
 {
     (void)state;
@@ -198,7 +198,7 @@ static void a_stopped_node_is_not_waited_for(void **state)
     rl_report_free(report);
 }
 
-/* R3, S6.2: the third grant had not been read when the release was called; what it deletes was ours. */
+/* U3, S6.2: the third grant had not been read when the release was called; what it deletes was ours. */
 static void a_late_grant_counts_at_release(void **state)
 {
     (void)state;
@@ -223,7 +223,7 @@ static void a_late_grant_counts_at_release(void **state)
     check_gone("rl:r3");
 }
 
-/* R3: P2 was stopped for so long that the library no longer asks it anything but this. */
+/* U3: P2 was stopped for so long that the library no longer asks it anything but this. */
 static void a_late_node_is_sent_its_release(void **state)
 {
     (void)state;
@@ -266,14 +266,14 @@ static void release_with_all_down(void (*put_down)(ts_server *), int64_t least_m
     rl_report_free(report);
 }
 
-/* R5 */
+/* U5 */
 static void all_nodes_are_down(void **state)
 {
     (void)state;
     release_with_all_down(ts_server_kill, 0);
 }
 
-/* R5 */
+/* U5 */
 static void all_nodes_are_stopped(void **state)
 {
     (void)state;
@@ -283,9 +283,9 @@ static void all_nodes_are_stopped(void **state)
     check_gone("rl:r5"); /* S6.1: it reached them all the same */
 }
 
-/* ---- R4: not allowed to ------------------------------------------------------------------------------------------------------ */
+/* ---- U4: not allowed to ------------------------------------------------------------------------------------------------------ */
 
-/* R4 */
+/* U4 */
 static void a_user_who_may_only_set(void **state)
 {
     (void)state;
@@ -306,7 +306,7 @@ static void a_user_who_may_only_set(void **state)
     rl_report_free(report);
 }
 
-/* R4, S2.8: the denial comes from inside the script. */
+/* U4, S2.8: the denial comes from inside the script. */
 static void a_user_whose_scripts_may_not_delete(void **state)
 {
     (void)state;
@@ -328,9 +328,9 @@ static void a_user_whose_scripts_may_not_delete(void **state)
     rl_report_free(report);
 }
 
-/* ---- R6: no ghosts ----------------------------------------------------------------------------------------------------------- */
+/* ---- U6: no ghosts ----------------------------------------------------------------------------------------------------------- */
 
-/* R6, S3.3: SET and release lie before a stopped server when the client ends its connection. */
+/* U6, S3.3: SET and release lie before a stopped server when the client ends its connection. */
 static void a_stopped_node_whose_client_is_gone(void **state)
 {
     (void)state;
@@ -347,7 +347,7 @@ static void a_stopped_node_whose_client_is_gone(void **state)
     ts_equal(ts_dbsize(P1), 0);
 }
 
-/* R6, S3.4: the SET is held by something on the way when the connection breaks; the connection is killed, so it never arrives. */
+/* U6, S3.4: the SET is held by something on the way when the connection breaks; the connection is killed, so it never arrives. */
 static void a_held_set_of_a_broken_connection(void **state)
 {
     (void)state;
@@ -366,7 +366,7 @@ static void a_held_set_of_a_broken_connection(void **state)
     ts_equal(ts_dbsize(P1), 0);
 }
 
-/* R6, S3.4: the lock is won on the other nodes, so it is the release that meets the lost connection. */
+/* U6, S3.4: the lock is won on the other nodes, so it is the release that meets the lost connection. */
 static void a_held_set_on_one_of_three(void **state)
 {
     (void)state;

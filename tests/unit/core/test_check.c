@@ -124,7 +124,7 @@ static void fewer_than_a_quorum_is_no_quorum(void **state)
     assert_finished(&r, RL_E_NO_QUORUM);
 }
 
-/* Case R4: one refusal, at any step, is told, whatever the others say. */
+/* Case U4: one refusal, at any step, is told, whatever the others say. */
 static void one_refusal_is_auth(void **state)
 {
     struct run r;

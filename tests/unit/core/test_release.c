@@ -113,10 +113,10 @@ static void asks_all_nodes_for_at_most_the_node_timeout(void **state)
     assert_int_equal(r.out.kind, RLI_RELEASE);
     assert_true(r.out.wake == T0 + 250 * MS);
     wake(&r);
-    assert_finished(&r, RL_E_NO_QUORUM); /* case R5 */
+    assert_finished(&r, RL_E_NO_QUORUM); /* case U5 */
 }
 
-/* S6.2: OK as soon as q nodes no longer hold our token (case R3). */
+/* S6.2: OK as soon as q nodes no longer hold our token (case U3). */
 static void succeeds_when_a_quorum_has_deleted(void **state)
 {
     struct run r;
@@ -237,7 +237,7 @@ static void a_lease_that_ends_during_the_release_is_no_loss(void **state)
     assert_finished(&r, RL_LOST);
 }
 
-/* S6.2, S6.3: after valid_until it is lost, unless q nodes show that they had it to the last. Case R1: in one round trip. */
+/* S6.2, S6.3: after valid_until it is lost, unless q nodes show that they had it to the last. Case U1: in one round trip. */
 static void a_late_release_is_lost_without_q_deletions(void **state)
 {
     struct run r;
@@ -249,7 +249,7 @@ static void a_late_release_is_lost_without_q_deletions(void **state)
     vote(&r, 1, ABSENT);
     assert_finished(&r, RL_LOST);
 
-    started(&r, 3, none_left); /* case R2 */
+    started(&r, 3, none_left); /* case U2 */
     vote(&r, 0, OTHER);
     vote(&r, 2, OTHER);
     assert_finished(&r, RL_LOST);
@@ -272,7 +272,7 @@ static void a_late_release_is_lost_without_q_deletions(void **state)
     assert_finished(&r, RL_LOST);
 }
 
-/* S6.2: else NO_QUORUM; AUTH if all failures are refusals (case R4). */
+/* S6.2: else NO_QUORUM; AUTH if all failures are refusals (case U4). */
 static void too_few_answers_are_no_quorum(void **state)
 {
     struct run r;

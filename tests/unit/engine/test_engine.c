@@ -840,7 +840,7 @@ static void a_server_that_dies_twice_does(void **state)
     end();
 }
 
-/* S3.4, case R6: the connection breaks while its SET is held up on the way. The new connection ends the old one on the server before it
+/* S3.4, case U6: the connection breaks while its SET is held up on the way. The new connection ends the old one on the server before it
  * says anything else; nothing is left. */
 static void a_held_up_set_is_ended_with_its_connection(void **state)
 {
@@ -939,7 +939,7 @@ static void a_refused_kill_is_not_forgotten(void **state)
     end();
 }
 
-/* S3.3, case R6: SET and release go to a stopped server, the library gives the connection up, the server continues. */
+/* S3.3, case U6: SET and release go to a stopped server, the library gives the connection up, the server continues. */
 static void a_stopped_server_comes_to_the_release(void **state)
 {
     (void)state;
