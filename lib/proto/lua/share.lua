@@ -17,7 +17,7 @@ local MOST_LINES, MOST_ADMITTED, MOST_RESERVED_MS, WINDOW_MS = 1024, 64, 600000,
 local queue = ARGV[2] == '1' and KEYS[2]
 local counter = queue and 3 or 2
 
--- ---- The list ----
+-- ---- The list. Loops that run on every call use an index: ipairs costs a C call for each line ----
 
 -- The number of a non-exclusive waiter begins with 0 and four digits: its permits, or 0 for a reader. nil: a writer.
 local function permits_of(waiter)
@@ -59,11 +59,18 @@ local function load_list(key)
 end
 
 local function latest_end(list)
-  local latest = 0
-  for _, line in ipairs(list.lines) do
-    if line.ends > latest then latest = line.ends end
+  local lines, latest = list.lines, 0
+  for i = 1, #lines do
+    if lines[i].ends > latest then latest = lines[i].ends end
   end
   return latest
+end
+
+local function head_of(lines)
+  for i = 1, #lines do
+    if not reserved_for(lines[i].who) then return '*shared' end
+  end
+  return lines[1].who
 end
 
 -- Writes the list if it has changed. The clock is read again just before, because the time until the SET delays all ends.
@@ -71,9 +78,10 @@ end
 -- shortens nothing comes first (HL4).
 local function store(list, grows)
   if not list.changed then return end
-  if not list.lines[1] then return redis.call('DEL', list.key) end
-  local parts = {last_holder(list.lines) and '*shared' or list.lines[1].who}
-  for i, line in ipairs(list.lines) do parts[i + 1] = line.text end
+  local lines = list.lines
+  if not lines[1] then return redis.call('DEL', list.key) end
+  local parts = {head_of(lines)}
+  for i = 1, #lines do parts[i + 1] = lines[i].text end
   local value, latest, now, pttl = table.concat(parts), latest_end(list), 0, 0
   if list.latest then now, pttl = list_clock(list.key, list.latest) end
   if not grows then redis.call('PEXPIRE', list.key, string.format('%.0f', math.max(pttl, 1))) end
@@ -81,8 +89,9 @@ local function store(list, grows)
 end
 
 local function find(list, who)
-  for i, line in ipairs(list.lines) do
-    if line.who == who then return line, i end
+  local lines = list.lines
+  for i = 1, who and #lines or 0 do
+    if lines[i].who == who then return lines[i], i end
   end
 end
 
@@ -251,6 +260,9 @@ function operations.restore(token, ms, fence, px)
   local list, mode = load_list(KEYS[1]), mode_of(token)
   local ours = find(list, token)
   local line = not ours and obstacle(list, mode)
+  if line and not rival(list, mode) then -- the list is full, and any reservation makes room
+    for _, other in ipairs(list.lines) do line = reserved_for(other.who) and other or line end
+  end
   if line and not reserved_for(line.who) then return false end
   local err = fence and raise_counters(counter, 1, tonumber(fence), px)
   if err then return err end
@@ -395,17 +407,22 @@ end
 -- Lists the holders whose ids are above `after`, in the order of their ids, as many as fit into a reply. Only reads. Returns
 -- the id to go on after, or 0 at the end, and then "\n<ms left> <holder>" for each, with its token.
 function operations.holders(after)
+  local function is_below(a, b) -- Lua's own order of strings follows the server's locale
+    local i = 1
+    while i < 16 and string.byte(a, i) == string.byte(b, i) do i = i + 1 end
+    return string.byte(a, i) < string.byte(b, i)
+  end
   local list, ids, texts = load_list(KEYS[1]), {}, {}
   local _, count = last_holder(list.lines)
   for _, line in ipairs(list.writer and {list.writer} or list.lines) do
     local id = string.sub(redis.sha1hex(line.who), 1, 16)
-    if id > after and not reserved_for(line.who) then
+    if is_below(after, id) and not reserved_for(line.who) then
       local who = line.mode and describe_line(line, count, true)
         or id .. ' ' .. (string.find(line.who .. ':', '^' .. string.rep('%x', 32) .. ':%C*$') and line.who or '')
       ids[#ids + 1], texts[id] = id, string.format('\n%.0f ', line.ends - list.now) .. string.sub(who, 1, 160)
     end
   end
-  table.sort(ids)
+  table.sort(ids, is_below)
   local page = ''
   for i, id in ipairs(ids) do
     if #page + #texts[id] > 4000 then return ids[i - 1] .. page end

@@ -409,6 +409,23 @@ static void a_failed_write_shortens_nothing(void **state)
     redisFree(user);
 }
 
+/* SG6: waiters that were admitted after a restart must not keep a holder out, even if other lines end before theirs. */
+static void a_holder_replaces_a_reservation_in_a_full_list(void **state)
+{
+    static char list[64 * MOST_LINES];
+    const char *script = rli_scripts[RLI_SCRIPT_SHARE].text;
+    size_t length = (size_t)snprintf(list, sizeof list, "*shared\n90000 r ~000007 wake:live");
+
+    (void)state;
+    for (unsigned i = 1; i < RL_MAX_PERMITS; i++)
+        length += (size_t)snprintf(list + length, sizeof list - length, "\n60000 r %032x/r", i);
+    ts_set_px(P1, KEY, list, 90000);
+    assert_string_equal(ts_command(P1, "EVAL %s 1 " KEY " restore 0 " MINE "/r 90000", script), "OK");
+    assert_string_equal(ts_command(P1, "EVAL %s 1 " KEY " restore 0 " THEIRS "/r 90000", script), "(nil)");
+    assert_string_equal(share("extend", MINE "/r", "10"), "1");
+    assert_string_equal(share("extend", "00000000000000000000000000000001/r", "10"), "1");
+}
+
 /* D5: to the exclusive scripts a list is another's lock, unless it has only reservations. */
 static void exclusive_scripts_replace_only_reservations(void **state)
 {
@@ -429,6 +446,7 @@ int main(void)
         REAL_TEST(the_same_with_full_memory),
         REAL_TEST(a_key_that_outlives_its_latest_end_stays_readable),
         REAL_TEST(a_failed_write_shortens_nothing),
+        REAL_TEST(a_holder_replaces_a_reservation_in_a_full_list),
         REAL_TEST(exclusive_scripts_replace_only_reservations),
     };
     return REAL_RUN("holder_list", tests);

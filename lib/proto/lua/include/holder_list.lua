@@ -16,16 +16,18 @@ end
 local function read_list(value, key)
   local head = string.match(value, '^(%*shared)\n') or string.match(value, '^(~%d+ [^\n]+)\n')
   if not head then return end
-  local all, length, latest = {}, #head, 0
+  local all, count, length, earliest, latest = {}, 0, #head, math.huge, 0
   for text, ends, mode, who in string.gmatch(value, '(\n(%d+) ([r%d]%d*) ([~%x][^\n]+))') do
-    ends, length = tonumber(ends), length + #text
-    all[#all + 1] = {text = text, ends = ends, mode = mode, who = who}
+    ends, count, length = tonumber(ends), count + 1, length + #text
+    all[count] = {text = text, ends = ends, mode = mode, who = who}
+    if ends < earliest then earliest = ends end
     if ends > latest then latest = ends end
   end
   local now, pttl = list_clock(key, latest)
   if length ~= #value or latest >= 1e14 or pttl < 0 then return end
+  if earliest > now then return all, now, latest end
   local lines = {}
-  for i = 1, #all do
+  for i = 1, count do
     if all[i].ends > now then lines[#lines + 1] = all[i] end
   end
   return lines, now, latest
