@@ -297,7 +297,7 @@ static void fenced_hand_offs(struct bench *bench, struct nodes *nodes)
 {
     struct outcome outcome =
         contention_case(bench, nodes, &(struct scene){.count = 16, .clients = 16, .in_turn = true, .fenced = true});
-    report_goal(&bench->report, "P8", AT_MOST, nodes->count == 1 ? 3.05 : 11.2, NO_GATE, outcome.commands,
+    report_goal(&bench->report, "P8", AT_MOST, nodes->count == 1 ? 3.05 : 11.2, nodes->count == 1 ? 3.3 : NO_GATE, outcome.commands,
                 "N=%d, 16 waiters, fenced: commands a hand-off", nodes->count);
 }
 

@@ -10,7 +10,7 @@
 
 #include "env/counters.h"
 
-enum { RAW, OURS, BARE, RAW_NO_WAIT, OURS_NO_WAIT, RAW_CHECKED };
+enum { RAW, OURS, BARE, RAW_NO_WAIT, OURS_NO_WAIT, RAW_MIMIC, VARIANTS };
 
 static void judge_cycle(struct bench *bench, const struct comparison *comparison, int count, enum transport transport)
 {
@@ -19,8 +19,7 @@ static void judge_cycle(struct bench *bench, const struct comparison *comparison
     struct spread bare = time_ratio(comparison, BARE, RAW);
     report_ratio(report, comparison, "ours / raw", ratio);
     report_ratio(report, comparison, "ours, bare / raw", bare);
-    if (count == 1)
-        report_ratio(report, comparison, "raw, with TIME and GET / raw", time_ratio(comparison, RAW_CHECKED, RAW));
+    report_ratio(report, comparison, "raw, our commands / raw", time_ratio(comparison, RAW_MIMIC, RAW));
     report_ratio(report, comparison, "ours, no wait / raw, no wait", time_ratio(comparison, OURS_NO_WAIT, RAW_NO_WAIT));
     report_ratio(report, comparison, "ours, no wait / raw", no_wait);
     if (count == 1 && transport == OVER_TCP) {
@@ -114,6 +113,29 @@ static void judge_counters(struct bench *bench, struct comparison *comparison)
     report_goal(&bench->report, "P15", AT_MOST, 50, 50, ns, "counters: ns a cycle on one server");
 }
 
+static struct variant raw_variant(const struct nodes *nodes, bool mimics)
+{
+    const char *name = mimics ? "raw, our commands" : "raw", *key = mimics ? "rl:bench-same" : RAW_KEY;
+    if (nodes->count == 1) {
+        raw_blocking *blocking = raw_blocking_new(nodes->at, key);
+        if (mimics)
+            raw_blocking_mimic(blocking, CANARY_KEY);
+        return (struct variant){.name = name, .step = raw_blocking_cycle, .arg = blocking};
+    }
+    raw_majority *majority = raw_majority_new(nodes->at, nodes->count, key, true);
+    if (mimics)
+        raw_majority_mimic(majority);
+    return (struct variant){.name = name, .step = raw_majority_cycle, .arg = majority};
+}
+
+static void raw_variant_free(const struct variant *variant)
+{
+    if (variant->step == raw_blocking_cycle)
+        raw_blocking_free(variant->arg);
+    else
+        raw_majority_free(variant->arg);
+}
+
 static void cycle_case(struct bench *bench, int count, enum transport transport)
 {
     struct nodes nodes;
@@ -121,22 +143,18 @@ static void cycle_case(struct bench *bench, int count, enum transport transport)
         return;
     struct our_cycle ours = {client_or_die(nodes.urls, NULL), OUR_NAME, 0}, no_wait = {ours.client, "bench-nowt", RL_NO_WAIT};
     struct our_cycle bare = {bare_client(nodes.urls), "bench-bare", 0};
-    raw_blocking *blocking = count == 1 ? raw_blocking_new(nodes.at, RAW_KEY) : NULL;
-    raw_majority *majority = count == 1 ? NULL : raw_majority_new(nodes.at, count, RAW_KEY, true);
+    our_cycle(&ours); /* writes the canary */
     raw_majority *unwaited = raw_majority_new(nodes.at, count, "rl:bench-rnwt", false);
-    struct variant raw = {.name = "raw", .step = raw_blocking_cycle, .arg = blocking};
     struct comparison comparison = {
         .scenario = "cycle",
-        .count = count == 1 ? RAW_CHECKED + 1 : RAW_CHECKED,
-        .variants = {[RAW] = raw,
+        .count = VARIANTS,
+        .variants = {[RAW] = raw_variant(&nodes, false),
                      [OURS] = {.name = "ours", .step = our_cycle, .arg = &ours},
                      [BARE] = {.name = "ours, bare", .step = our_cycle, .arg = &bare},
-                     [RAW_CHECKED] = {.name = "raw, with TIME and GET", .step = raw_blocking_cycle_with_canary, .arg = blocking},
+                     [RAW_MIMIC] = raw_variant(&nodes, true),
                      [RAW_NO_WAIT] = {.name = "raw, no wait", .step = raw_majority_cycle, .arg = unwaited},
                      [OURS_NO_WAIT] = {.name = "ours, no wait", .step = our_cycle, .arg = &no_wait}},
     };
-    if (majority)
-        comparison.variants[RAW] = (struct variant){.name = "raw", .step = raw_majority_cycle, .arg = majority};
     snprintf(comparison.label, sizeof comparison.label, "N=%d, %s", count, transport == OVER_TCP ? "TCP" : "unix");
     if (transport == OVER_TCP)
         count_system_calls(bench, &nodes, &comparison.variants[RAW], &comparison.variants[OURS]);
@@ -147,11 +165,9 @@ static void cycle_case(struct bench *bench, int count, enum transport transport)
         judge_allocations(bench, &comparison, count);
     if (transport == OVER_TCP && count == 1)
         judge_counters(bench, &comparison);
+    raw_variant_free(&comparison.variants[RAW]);
+    raw_variant_free(&comparison.variants[RAW_MIMIC]);
     comparison_free(&comparison);
-    if (blocking)
-        raw_blocking_free(blocking);
-    if (majority)
-        raw_majority_free(majority);
     raw_majority_free(unwaited);
     say_counts(ours.client);
     rl_client_free(bare.client);

@@ -135,6 +135,7 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
     struct spread rate = rate_ratio(comparison, 1, 0), bare = rate_ratio(comparison, 2, 0);
     report_ratio(report, comparison, "throughput, ours / raw", rate);
     report_ratio(report, comparison, "throughput, ours, bare / raw", bare);
+    report_ratio(report, comparison, "throughput, raw, our commands / raw", rate_ratio(comparison, 3, 0));
     if (outstanding == 256 || outstanding == 1024) {
         report_goal(report, "P6", AT_LEAST, 0.97, NO_GATE, rate.median, "%d outstanding, %d server%s: throughput, by epoll by hand",
                     outstanding, count, count == 1 ? "" : "s");
@@ -142,7 +143,7 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
     }
     if (outstanding > 1)
         return;
-    struct spread blocking = time_ratio(comparison, 1, 3);
+    struct spread blocking = time_ratio(comparison, 1, 4);
     report_ratio(report, comparison, "time, ours / ours, blocking", blocking);
     report_goal(report, "P6", AT_MOST, 1.08, NO_GATE, blocking.median, "1 outstanding, %d server%s: time, by the blocking cycle",
                 count, count == 1 ? "" : "s");
@@ -159,18 +160,21 @@ static void loop_case(struct bench *bench, struct nodes *nodes, int outstanding)
     struct calls calls;
     struct ours ours, bare;
     rl_options options;
-    struct samples raw_latencies = {0};
+    struct samples raw_latencies = {0}, mimic_latencies = {0};
     struct our_cycle blocking = {client_or_die(nodes->urls, NULL), "loop-block", 0};
     raw_loop *raw = raw_loop_new(nodes->at, nodes->count, outstanding, rounds, &raw_latencies);
+    raw_loop *mimic = raw_loop_new(nodes->at, nodes->count, outstanding, rounds, &mimic_latencies);
+    raw_loop_mimic(mimic);
     ours_init(&ours, nodes->urls, NULL, outstanding, rounds);
     bare_options(&options);
     ours_init(&bare, nodes->urls, &options, outstanding, rounds);
     struct comparison comparison = {
         .scenario = "loop",
-        .count = outstanding == 1 ? 4 : 3,
+        .count = outstanding == 1 ? 5 : 4,
         .variants = {{.name = "raw epoll", .step = raw_loop_step, .arg = raw, .latencies = &raw_latencies},
                      {.name = "ours", .step = our_step, .arg = &ours, .latencies = &ours.latencies},
                      {.name = "ours, bare", .step = our_step, .arg = &bare, .latencies = &bare.latencies},
+                     {.name = "raw, our commands", .step = raw_loop_step, .arg = mimic, .latencies = &mimic_latencies},
                      {.name = "ours, blocking", .step = our_cycle, .arg = &blocking}},
     };
     snprintf(comparison.label, sizeof comparison.label, "K=%d, N=%d, TCP", outstanding, nodes->count);
@@ -184,6 +188,7 @@ static void loop_case(struct bench *bench, struct nodes *nodes, int outstanding)
     judge(bench, &comparison, nodes->count, outstanding);
     comparison_free(&comparison);
     raw_loop_free(raw);
+    raw_loop_free(mimic);
     ours_free(&ours);
     ours_free(&bare);
     rl_client_free(blocking.client);

@@ -11,6 +11,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -41,6 +42,30 @@ struct command release_command(const char *key, const char *sha)
     return command_of(5, (const char *const[]){"EVALSHA", sha, "1", key, token});
 }
 
+struct command pass_command(const char *key, char queue[QUEUE_ROOM])
+{
+    if (!*queue)
+        snprintf(queue, QUEUE_ROOM, "{%s}:queue", key);
+    return command_of(6, (const char *const[]){"EVALSHA", rli_scripts[RLI_SCRIPT_PASS].sha1, "2", key, queue, token});
+}
+
+/* TIME and GET of the canary, formatted. */
+struct check {
+    char bytes[128];
+    size_t length;
+};
+
+static struct check check_of(const char *canary_key)
+{
+    struct check check;
+    int length = snprintf(check.bytes, sizeof check.bytes, "*1\r\n$4\r\nTIME\r\n*2\r\n$3\r\nGET\r\n$%zu\r\n%s\r\n",
+                          strlen(canary_key), canary_key);
+    if (length < 0 || (size_t)length >= sizeof check.bytes)
+        die("raw client: the canary's key is too long");
+    check.length = (size_t)length;
+    return check;
+}
+
 /* As the library does on a single server: the counter lasts a day and needs no grain to agree with others. */
 static struct command fenced_command(void)
 {
@@ -63,6 +88,16 @@ static bool is_fence(const redisReply *reply)
     return reply->type == REDIS_REPLY_INTEGER && reply->integer > 1;
 }
 
+static bool is_time(const redisReply *reply)
+{
+    return reply->type == REDIS_REPLY_ARRAY;
+}
+
+static bool is_canary(const redisReply *reply)
+{
+    return reply->type == REDIS_REPLY_STRING;
+}
+
 static bool is_pong(const redisReply *reply)
 {
     return reply->type == REDIS_REPLY_STATUS && !strcmp(reply->str, "PONG");
@@ -81,6 +116,7 @@ static void load_script(const struct address *address, const char *text, char re
 
 void load_release(const struct address *address, char ret_sha[SHA_LENGTH + 1])
 {
+    load_script(address, rli_scripts[RLI_SCRIPT_PASS].text, ret_sha);
     load_script(address, release_script, ret_sha);
 }
 
@@ -99,7 +135,9 @@ int socket_to(const struct address *address)
 struct raw_blocking {
     redisContext *context;
     char sha[SHA_LENGTH + 1];
+    char queue[QUEUE_ROOM];
     struct command acquire, release, ping;
+    struct check check;
     bool (*granted)(const redisReply *reply);
 };
 
@@ -142,27 +180,32 @@ static void blocking_call(redisContext *context, struct command *command, bool (
     freeReplyObject(reply);
 }
 
-long raw_blocking_cycle(void *arg)
+void raw_blocking_mimic(raw_blocking *raw, const char *canary_key)
 {
-    raw_blocking *raw = arg;
-    blocking_call(raw->context, &raw->acquire, raw->granted);
-    blocking_call(raw->context, &raw->release, is_one);
-    return 1;
+    raw->release = pass_command(raw->acquire.argv[1], raw->queue);
+    raw->check = check_of(canary_key);
 }
 
-long raw_blocking_cycle_with_canary(void *arg)
+static void acquire_and_check(raw_blocking *raw)
 {
-    static const char behind[] = "*1\r\n$4\r\nTIME\r\n*2\r\n$3\r\nGET\r\n$17\r\nrl:redlatch-trust\r\n";
-    static const int types[] = {REDIS_REPLY_STATUS, REDIS_REPLY_ARRAY, REDIS_REPLY_STRING};
-    raw_blocking *raw = arg;
+    static bool (*const expected[])(const redisReply *) = {is_ok, is_time, is_canary};
     redisAppendCommandArgv(raw->context, raw->acquire.argc, raw->acquire.argv, raw->acquire.lengths);
-    redisAppendFormattedCommand(raw->context, behind, sizeof behind - 1);
+    redisAppendFormattedCommand(raw->context, raw->check.bytes, raw->check.length);
     for (int i = 0; i < 3; i++) {
         void *reply;
-        if (redisGetReply(raw->context, &reply) != REDIS_OK || ((redisReply *)reply)->type != types[i])
+        if (redisGetReply(raw->context, &reply) != REDIS_OK || !expected[i](reply))
             die("raw client: no lock, time or canary");
         freeReplyObject(reply);
     }
+}
+
+long raw_blocking_cycle(void *arg)
+{
+    raw_blocking *raw = arg;
+    if (raw->check.length)
+        acquire_and_check(raw);
+    else
+        blocking_call(raw->context, &raw->acquire, raw->granted);
     blocking_call(raw->context, &raw->release, is_one);
     return 1;
 }
@@ -187,7 +230,9 @@ struct raw_majority {
     int count;
     bool wait;
     char sha[SHA_LENGTH + 1];
+    char queue[QUEUE_ROOM];
     struct command acquire, release;
+    struct check check;
     struct raw_node nodes[RAW_MAX_NODES];
 };
 
@@ -208,17 +253,29 @@ raw_majority *raw_majority_new(const struct address *at, int count, const char *
     return raw;
 }
 
+void raw_majority_mimic(raw_majority *raw)
+{
+    raw->release = pass_command(raw->acquire.argv[1], raw->queue);
+    raw->check = check_of(CANARY_KEY);
+}
+
 static void send_to_all(raw_majority *raw, struct command *command)
 {
+    bool checks = command == &raw->acquire && raw->check.length;
     char *bytes;
     long long length = redisFormatCommandArgv(&bytes, command->argc, command->argv, command->lengths);
-    if (length < 0)
+    if (length < 0 || (checks && !(bytes = realloc(bytes, (size_t)length + raw->check.length))))
         die("cannot format a command");
+    if (checks) {
+        memcpy(bytes + length, raw->check.bytes, raw->check.length);
+        length += (long long)raw->check.length;
+    }
     for (int i = 0; i < raw->count; i++) {
         /* A few hundred bytes to a server that reads: a socket's buffer takes them whole. */
         if (send(raw->nodes[i].fd, bytes, (size_t)length, MSG_NOSIGNAL) != length)
             die("raw client: short write");
-        raw->nodes[i].stale = raw->nodes[i].owed++;
+        raw->nodes[i].owed += checks ? 3 : 1;
+        raw->nodes[i].stale = raw->nodes[i].owed - 1;
     }
     redisFreeCommand(bytes);
 }
@@ -237,7 +294,7 @@ static int take_replies(struct raw_node *node, bool (*expected)(const redisReply
         node->owed--;
         if (node->stale) {
             node->stale--;
-            if (!is_ok(reply) && !is_one(reply))
+            if (!is_ok(reply) && !is_one(reply) && !is_time(reply) && !is_canary(reply))
                 die("raw client: a former command failed: %s", reply->str ? reply->str : "(no text)");
         } else if (expected(reply)) {
             grants++;
@@ -270,7 +327,7 @@ static void call_majority(raw_majority *raw, struct command *command, bool (*exp
 long raw_majority_cycle(void *arg)
 {
     raw_majority *raw = arg;
-    call_majority(raw, &raw->acquire, is_ok);
+    call_majority(raw, &raw->acquire, raw->check.length ? is_canary : is_ok);
     if (raw->wait)
         call_majority(raw, &raw->release, is_one);
     else

@@ -3,6 +3,9 @@
  *
  * A cycle is SET key token NX PX ttl, then compare-and-delete by EVALSHA. The token is a constant, no clock is read for it and
  * nothing is retried, so these are limits and not rivals. What goes wrong ends the program. All strings are borrowed.
+ *
+ * A client that "mimics" sends what the library does with its default options instead: TIME and GET of the canary behind each SET,
+ * and the release script that looks at the queue. The canary must exist.
  */
 #ifndef BENCH_RAW_H
 #define BENCH_RAW_H
@@ -11,6 +14,7 @@
 
 /* The key of the raw clients, and one of ours of the same length: "rl:" is the library's default prefix. */
 #define RAW_KEY "rl:bench-them"
+#define CANARY_KEY "rl:redlatch-trust"
 #define OUR_NAME "bench-ours"
 
 /* One server, by hiredis' blocking redisCommandArgv: each command waits for its reply. Fenced: the library's own script that takes
@@ -20,7 +24,7 @@ raw_blocking *raw_blocking_new(const struct address *address, const char *key);
 raw_blocking *raw_blocking_new_fenced(const struct address *address);
 void raw_blocking_free(raw_blocking *raw);
 long raw_blocking_cycle(void *raw);
-long raw_blocking_cycle_with_canary(void *raw); /* TIME and GET behind the SET, in its write */
+void raw_blocking_mimic(raw_blocking *raw, const char *canary_key);
 long raw_blocking_ping(void *raw);
 
 /* The same over TLS, by OpenSSL on the socket. `plain` is the port of the same server without: the script is loaded there. */
@@ -35,6 +39,7 @@ long raw_tls_cycle(void *raw);
 enum { RAW_MAX_NODES = 9 };
 typedef struct raw_majority raw_majority;
 raw_majority *raw_majority_new(const struct address *at, int count, const char *key, bool wait);
+void raw_majority_mimic(raw_majority *raw);
 void raw_majority_free(raw_majority *raw);
 long raw_majority_cycle(void *raw);
 
@@ -43,6 +48,7 @@ long raw_majority_cycle(void *raw);
  * latencies gets the time of each. */
 typedef struct raw_loop raw_loop;
 raw_loop *raw_loop_new(const struct address *at, int count, int outstanding, int rounds, struct samples *latencies);
+void raw_loop_mimic(raw_loop *raw); /* only the release: the library sends one TIME and GET for many SETs */
 void raw_loop_free(raw_loop *raw);
 long raw_loop_step(void *raw);
 

@@ -7,7 +7,7 @@
 
 #include <hiredis.h>
 
-enum { SHA_LENGTH = 40, WAIT_MS = 1000 };
+enum { SHA_LENGTH = 40, QUEUE_ROOM = 56, WAIT_MS = 1000 };
 
 /* A command with the lengths that hiredis wants. */
 struct command {
@@ -18,11 +18,13 @@ struct command {
 struct command command_of(int argc, const char *const *argv);
 struct command acquire_command(const char *key);
 struct command release_command(const char *key, const char *sha);
+/* The library's release with its default options. `queue` is filled in if it is empty, and borrowed by the command. */
+struct command pass_command(const char *key, char queue[QUEUE_ROOM]);
 
 bool is_ok(const redisReply *reply);
 bool is_one(const redisReply *reply);
 
-/* Loads the release script over a connection of its own. */
+/* Loads the release script, and that of pass_command, over a connection of its own. */
 void load_release(const struct address *address, char ret_sha[SHA_LENGTH + 1]);
 
 /* A connected, non-blocking socket without Nagle's delay. */

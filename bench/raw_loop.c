@@ -15,7 +15,7 @@
 
 /* A cycle in progress. Each command is a phase, so that a straggler's reply is known as one. */
 struct slot {
-    char key[24];
+    char key[24], queue[QUEUE_ROOM];
     uint32_t phase;
     int votes;
     bool releasing;
@@ -41,6 +41,7 @@ struct loop_node {
 struct raw_loop {
     struct loop_node nodes[RAW_MAX_NODES];
     int count, outstanding, rounds, epoll;
+    bool mimics;
     long started, done, cycles;
     char sha[SHA_LENGTH + 1];
     struct slot *slots;
@@ -49,12 +50,14 @@ struct raw_loop {
 
 raw_loop *raw_loop_new(const struct address *at, int count, int outstanding, int rounds, struct samples *latencies)
 {
+    static int clients; /* a slow server may still have the keys of another */
     raw_loop *raw = zalloc(sizeof *raw);
     *raw = (raw_loop){.count = count, .outstanding = outstanding, .rounds = rounds, .latencies = latencies};
     raw->slots = zalloc((size_t)outstanding * sizeof *raw->slots);
     raw->epoll = epoll_create1(EPOLL_CLOEXEC);
+    clients++;
     for (int i = 0; i < outstanding; i++)
-        snprintf(raw->slots[i].key, sizeof raw->slots[i].key, "rl:loop-%06d", i);
+        snprintf(raw->slots[i].key, sizeof raw->slots[i].key, "rl:loop-%d%05d", clients % 10, i);
     for (int i = 0; i < count; i++) {
         struct epoll_event event = {.events = EPOLLIN, .data.ptr = &raw->nodes[i]};
         load_release(&at[i], raw->sha);
@@ -64,6 +67,11 @@ raw_loop *raw_loop_new(const struct address *at, int count, int outstanding, int
             die("no epoll");
     }
     return raw;
+}
+
+void raw_loop_mimic(raw_loop *raw)
+{
+    raw->mimics = true;
 }
 
 static void expect(struct loop_node *node, struct expected expected)
@@ -95,7 +103,9 @@ static void queue_bytes(struct loop_node *node, const char *bytes, size_t length
 
 static void begin_phase(raw_loop *raw, struct slot *slot, bool releasing)
 {
-    struct command command = releasing ? release_command(slot->key, raw->sha) : acquire_command(slot->key);
+    struct command command = !releasing    ? acquire_command(slot->key)
+                             : raw->mimics ? pass_command(slot->key, slot->queue)
+                                           : release_command(slot->key, raw->sha);
     char *bytes;
     long long length = redisFormatCommandArgv(&bytes, command.argc, command.argv, command.lengths);
     if (length < 0)

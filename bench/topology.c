@@ -2,10 +2,10 @@
 /* topology.c - Sentinel and Cluster: the cost of a cycle, how soon locks work after a failover or a slot's move, and how the load
  * spreads over shards. All clients have the default options. */
 #include "bench.h"
+#include "raw.h"
 #include "raw_command.h"
 
 #include "../tests/support/deployment.h"
-#include "proto/script.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,69 +20,23 @@ static redisContext *connect_to_member(const ts_server *server)
 
 /* ---- The cycle ------------------------------------------------------------------------------------------------------------- */
 
-/* What the library sends with its default options: SET, TIME and GET of the canary in one write, then the script `pass`. */
-struct raw_cycle {
-    redisContext *context;
-    char key[40], queue[56];
-    struct command acquire, release;
-    char *behind;
-    int behind_len;
-};
-
-static void raw_cycle_open(struct raw_cycle *raw, ts_server *primary, const char *name)
-{
-    raw->context = connect_to_member(primary);
-    snprintf(raw->key, sizeof raw->key, "rl:%s", name);
-    snprintf(raw->queue, sizeof raw->queue, "{%s}:queue", raw->key);
-    raw->acquire = acquire_command(raw->key);
-    raw->release = command_of(
-        6, (const char *const[]){"EVALSHA", rli_scripts[RLI_SCRIPT_PASS].sha1, "2", raw->key, raw->queue, raw->acquire.argv[2]});
-    ts_command(primary, "SCRIPT LOAD %s", rli_scripts[RLI_SCRIPT_PASS].text);
-    const char *canary = ts_command(primary, "KEYS rl:redlatch-trust*");
-    raw->behind_len = asprintf(&raw->behind, "*1\r\n$4\r\nTIME\r\n*2\r\n$3\r\nGET\r\n$%zu\r\n%s\r\n", strlen(canary), canary);
-    if (raw->behind_len < 0) {
-        die("out of memory");
-    }
-}
-
-static void expect_reply(redisContext *context, int type)
-{
-    void *reply = NULL;
-    if (redisGetReply(context, &reply) != REDIS_OK || ((redisReply *)reply)->type != type) {
-        die("raw client: an unexpected reply");
-    }
-    freeReplyObject(reply);
-}
-
-static long raw_cycle(void *arg)
-{
-    struct raw_cycle *raw = arg;
-    redisAppendCommandArgv(raw->context, raw->acquire.argc, raw->acquire.argv, raw->acquire.lengths);
-    redisAppendFormattedCommand(raw->context, raw->behind, (size_t)raw->behind_len);
-    expect_reply(raw->context, REDIS_REPLY_STATUS);
-    expect_reply(raw->context, REDIS_REPLY_ARRAY);
-    expect_reply(raw->context, REDIS_REPLY_STRING);
-    redisAppendCommandArgv(raw->context, raw->release.argc, raw->release.argv, raw->release.lengths);
-    expect_reply(raw->context, REDIS_REPLY_INTEGER);
-    return 1;
-}
-
 static void compare_cycles(struct bench *bench, ts_deployment *d)
 {
     enum { OURS, RAW, PLAIN };
     ts_server *primary = d->members[0].server;
-    char our_name[32], raw_name[32];
-    struct raw_cycle raw;
+    char our_name[32], raw_name[32], raw_key[40];
     ts_name_on(d, primary, "rl:", "bench-ours", 0, our_name);
     ts_name_on(d, primary, "rl:", "bench-them", 0, raw_name);
     struct our_cycle ours = {.client = client_or_die(d->url, NULL), .name = our_name};
     struct our_cycle plain = {.client = client_or_die(ts_server_url(primary), NULL), .name = our_name};
     our_cycle(&ours);
-    raw_cycle_open(&raw, primary, raw_name);
+    snprintf(raw_key, sizeof raw_key, "rl:%s", raw_name);
+    raw_blocking *raw = raw_blocking_new(&(struct address){.host = "127.0.0.1", .port = ts_server_port(primary)}, raw_key);
+    raw_blocking_mimic(raw, ts_command(primary, "KEYS " CANARY_KEY "*"));
     struct comparison comparison = {.scenario = "topology",
                                     .count = d->cluster ? 2 : 3,
                                     .variants = {[OURS] = {.name = "redlatch", .step = our_cycle, .arg = &ours},
-                                                 [RAW] = {.name = "raw, the same commands", .step = raw_cycle, .arg = &raw},
+                                                 [RAW] = {.name = "raw, our commands", .step = raw_blocking_cycle, .arg = raw},
                                                  [PLAIN] = {.name = "redlatch, plain URL", .step = our_cycle, .arg = &plain}}};
     snprintf(comparison.label, sizeof comparison.label, "%s", d->cluster ? "Cluster" : "Sentinel");
     measure(&comparison, &bench->effort);
@@ -94,8 +48,7 @@ static void compare_cycles(struct bench *bench, ts_deployment *d)
     }
     report_goal(&bench->report, "P18", AT_MOST, 1.03, 1.10, ratio.median, "%s: cycle / raw", comparison.label);
     comparison_free(&comparison);
-    redisFree(raw.context);
-    free(raw.behind);
+    raw_blocking_free(raw);
     rl_client_free(ours.client);
     rl_client_free(plain.client);
 }
@@ -242,7 +195,11 @@ static void count_per_shard(struct bench *bench, int shards)
 static long poll_step(void *context)
 {
     redisAppendCommand(context, "CLUSTER SLOTS");
-    expect_reply(context, REDIS_REPLY_ARRAY);
+    void *reply = NULL;
+    if (redisGetReply(context, &reply) != REDIS_OK || ((redisReply *)reply)->type != REDIS_REPLY_ARRAY) {
+        die("raw client: an unexpected reply");
+    }
+    freeReplyObject(reply);
     return 1;
 }
 

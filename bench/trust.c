@@ -3,17 +3,14 @@
  * write. */
 #include "bench.h"
 #include "calls.h"
-#include "raw.h"
 
-enum { DEFAULTS, ON, OFF, RAW_ON, RAW_OFF, VARIANTS };
+enum { DEFAULTS, ON, OFF, VARIANTS };
 
 static void judge(struct report *report, const struct comparison *comparison, int count)
 {
     struct spread ratio = time_ratio(comparison, ON, OFF), defaults = time_ratio(comparison, DEFAULTS, OFF);
     report_ratio(report, comparison, "auto / all", ratio);
     report_ratio(report, comparison, "auto and queue / neither", defaults);
-    if (count == 1)
-        report_ratio(report, comparison, "raw, with TIME and GET / without", time_ratio(comparison, RAW_ON, RAW_OFF));
     report_goal(report, "P16", AT_MOST, count == 1 ? 1.015 : 1.02, 1.08, ratio.median, "N=%d: trust auto / all", count);
     report_goal(report, "P16", AT_MOST, 1.04, 1.11, defaults.median, "N=%d: the defaults, trust and queue / neither", count);
 }
@@ -42,15 +39,11 @@ static void trust_case(struct bench *bench, int count)
         options.queue = i == DEFAULTS ? RL_QUEUE_ON : RL_QUEUE_OFF;
         ours[i].client = client_or_die(nodes.urls, &options);
     }
-    raw_blocking *raw = raw_blocking_new(nodes.at, RAW_KEY);
-    struct comparison comparison = {
-        .scenario = "trust",
-        .count = count == 1 ? VARIANTS : RAW_ON,
-        .variants = {[ON] = {.name = "trust auto", .step = our_cycle, .arg = &ours[ON]},
-                     [OFF] = {.name = "trust all", .step = our_cycle, .arg = &ours[OFF]},
-                     [DEFAULTS] = {.name = "defaults", .step = our_cycle, .arg = &ours[DEFAULTS]},
-                     [RAW_ON] = {.name = "raw, with TIME and GET", .step = raw_blocking_cycle_with_canary, .arg = raw},
-                     [RAW_OFF] = {.name = "raw", .step = raw_blocking_cycle, .arg = raw}}};
+    struct comparison comparison = {.scenario = "trust",
+                                    .count = VARIANTS,
+                                    .variants = {[ON] = {.name = "trust auto", .step = our_cycle, .arg = &ours[ON]},
+                                                 [OFF] = {.name = "trust all", .step = our_cycle, .arg = &ours[OFF]},
+                                                 [DEFAULTS] = {.name = "defaults", .step = our_cycle, .arg = &ours[DEFAULTS]}}};
     snprintf(comparison.label, sizeof comparison.label, "N=%d", count);
     measure(&comparison, &bench->effort);
     report_comparison(&bench->report, &comparison);
@@ -58,7 +51,6 @@ static void trust_case(struct bench *bench, int count)
     if (count == 1)
         count_calls_of_trust(&bench->report, &nodes);
     comparison_free(&comparison);
-    raw_blocking_free(raw);
     for (int i = DEFAULTS; i <= OFF; i++)
         rl_client_free(ours[i].client);
     nodes_close(&nodes);
