@@ -194,6 +194,7 @@ if event_dep.found()
       executable(
         'test_sweeps_' + name,
         'integration/sweeps/test_' + name + '.c',
+        name == 'memory' ? ['integration/sweeps/heap.c'] : [],
         include_directories: public_inc,
         link_with: [redlatch_static_lib, redlatch_event_static_lib],
         dependencies: [hiredis_static, event_dep, tls_dep, test_support_dep],
@@ -209,6 +210,7 @@ endif
 if event_dep.found()
   topology_tests = executable(
     'test_topology_servers',
+    'integration/sweeps/heap.c',
     'integration/topology/common.c',
     'integration/topology/failovers.c',
     'integration/topology/features.c',

@@ -1,66 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* test_memory.c - every n-th allocation fails, and every one from the n-th on: those of the library, of hiredis and of libevent, on both
- * fronts. Each call says so truthfully, nothing leaks, no key is left behind.
- *
- * The linker gives us the calls of what is linked into this program (--wrap); libevent hands us its own (event_set_mem_functions). */
+ * fronts. Each call says so truthfully, nothing leaks, no key is left behind. */
 #include "session.h"
 
-static struct {
-    bool counting; /* the library is at work: its allocations count */
-    int count;     /* so many so far */
-    int fail_at;   /* 0: none */
-    bool fail_on;  /* all the later ones, too */
-    int failed;    /* so many were refused */
-    int64_t live;  /* blocks that are not freed yet */
-} memory;
-
-void *__real_malloc(size_t size);
-void *__real_calloc(size_t count, size_t size);
-void *__real_realloc(void *block, size_t size);
-void __real_free(void *block);
-void *__wrap_malloc(size_t size);
-void *__wrap_calloc(size_t count, size_t size);
-void *__wrap_realloc(void *block, size_t size);
-void __wrap_free(void *block);
-
-static bool refused_now(void)
-{
-    if (!memory.counting)
-        return false;
-    memory.count++;
-    bool refuse = memory.fail_at && (memory.fail_on ? memory.count >= memory.fail_at : memory.count == memory.fail_at);
-    memory.failed += refuse;
-    return refuse;
-}
-
-static void *made(void *block)
-{
-    memory.live += memory.counting && block;
-    return block;
-}
-
-void *__wrap_malloc(size_t size)
-{
-    return refused_now() ? NULL : made(__real_malloc(size));
-}
-
-void *__wrap_calloc(size_t count, size_t size)
-{
-    return refused_now() ? NULL : made(__real_calloc(count, size));
-}
-
-void *__wrap_realloc(void *block, size_t size)
-{
-    if (refused_now())
-        return NULL;
-    return block ? __real_realloc(block, size) : made(__real_realloc(block, size));
-}
-
-void __wrap_free(void *block)
-{
-    memory.live -= memory.counting && block;
-    __real_free(block);
-}
+#include "heap.h"
 
 /* ---- One run ----------------------------------------------------------------------------------------------------------------- */
 
@@ -83,7 +26,7 @@ static bool is_right(int status)
 }
 
 #define check_right(run, call, status)                                                                                             \
-    ts_check(is_right(status) && ((status) == RL_OK || memory.failed), "%s N = %d, allocation %d%s: %s: %s",                       \
+    ts_check(is_right(status) && ((status) == RL_OK || heap.failures), "%s N = %d, allocation %d%s: %s: %s",                       \
              (run)->event ? "event" : "blocking", (run)->nodes, (run)->fail_at, (run)->fail_on ? " and on" : "", call,             \
              rl_strstatus(status))
 
@@ -140,12 +83,12 @@ static bool run_once(const struct run *run)
 {
     rl_options options = options_with(SOON, 300);
     struct session session;
-    memory.live = 0;
-    memory.counting = true;
+    heap.blocks = 0;
+    heap.counting = true;
     session_begin(&session, run->event); /* the base keeps some of what libevent allocates for the client */
-    memory.count = memory.failed = 0;
-    memory.fail_at = run->fail_at;
-    memory.fail_on = run->fail_on;
+    heap.allocations = heap.failures = 0;
+    heap.fail_at = run->fail_at;
+    heap.keep_failing = run->fail_on;
     int rc = session_new(&session, urls_of(run), &options);
     check_right(run, "new", rc);
     ts_check(rc != RL_E_NO_QUORUM, "new: %s", rl_strstatus(rc));
@@ -153,14 +96,14 @@ static bool run_once(const struct run *run)
         use(run, &session);
     if (rc == RL_OK && run->event)
         release_during_extension(run, &session);
-    bool failed = memory.failed > 0;
-    memory.fail_at = 0;
+    bool failed = heap.failures > 0;
+    heap.fail_at = 0;
     if (rc == RL_OK)
         use_again(run, &session);
     session_end(&session);
-    memory.counting = false;
-    ts_check(memory.live == 0, "%s N = %d, allocation %d%s: %d blocks leaked", run->event ? "event" : "blocking", run->nodes,
-             run->fail_at, run->fail_on ? " and on" : "", (int)memory.live);
+    heap.counting = false;
+    ts_check(heap.blocks == 0, "%s N = %d, allocation %d%s: %d blocks leaked", run->event ? "event" : "blocking", run->nodes,
+             run->fail_at, run->fail_on ? " and on" : "", (int)heap.blocks);
     ts_check(ts_eventually(SOON, servers_empty, NULL), "%s N = %d, allocation %d%s: %d keys are left",
              run->event ? "event" : "blocking", run->nodes, run->fail_at, run->fail_on ? " and on" : "", keys_on_servers());
     return failed;
@@ -170,7 +113,7 @@ static void sweep(bool event, int nodes, bool fail_on)
 {
     struct run run = {event, nodes, 0, fail_on};
     run_once(&run); /* without a failure; what libevent keeps for good is there after it */
-    int allocations = memory.count;
+    int allocations = heap.allocations;
     ts_time_limit(100);
     for (run.fail_at = 1; run_once(&run); run.fail_at++)
         ;
@@ -209,7 +152,7 @@ static void event_all_fail(void **state)
 
 int main(void)
 {
-    event_set_mem_functions(__wrap_malloc, __wrap_realloc, __wrap_free);
+    heap_watch_libevent();
     const struct CMUnitTest tests[] = {
         REAL_TEST(blocking_one_fails),
         REAL_TEST(blocking_all_fail),

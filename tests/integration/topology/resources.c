@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* resources.c - what a client uses: commands, polls, connections and memory; and what it does when memory runs out.
- *
- * The linker sends the allocations of this program, the library and hiredis through the wrappers below (--wrap).
- */
+/* resources.c - what a client uses: commands, polls, connections and memory; and what it does when memory runs out. */
 #include "common.h"
 
-#include <malloc.h>
+#include "../sweeps/heap.h"
 
 /* ---- Commands, polls and connections --------------------------------------------------------------------------------------- */
 
@@ -115,65 +112,6 @@ static void commands_polls_and_connections(bool cluster)
 
 /* ---- Memory ---------------------------------------------------------------------------------------------------------------- */
 
-/* Only cases without threads count. */
-static struct {
-    bool counting;
-    int allocations, fail_at, failures; /* fail_at 0 = none fails */
-    bool keep_failing;
-    int64_t blocks, bytes;
-} heap;
-
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker chooses these names */
-void *__real_malloc(size_t size);
-void *__real_calloc(size_t count, size_t size);
-void *__real_realloc(void *block, size_t size);
-void __real_free(void *block);
-void *__wrap_malloc(size_t size);
-void *__wrap_calloc(size_t count, size_t size);
-void *__wrap_realloc(void *block, size_t size);
-void __wrap_free(void *block);
-
-static bool allocation_fails(void)
-{
-    if (!heap.counting) {
-        return false;
-    }
-    heap.allocations++;
-    bool fails = heap.fail_at != 0 && (heap.keep_failing ? heap.allocations >= heap.fail_at : heap.allocations == heap.fail_at);
-    heap.failures += fails;
-    return fails;
-}
-
-static void *account(void *block, int64_t sign)
-{
-    if (heap.counting && block != NULL) {
-        heap.blocks += sign;
-        heap.bytes += sign * (int64_t)malloc_usable_size(block);
-    }
-    return block;
-}
-
-void *__wrap_malloc(size_t size)
-{
-    return allocation_fails() ? NULL : account(__real_malloc(size), 1);
-}
-
-void *__wrap_calloc(size_t count, size_t size)
-{
-    return allocation_fails() ? NULL : account(__real_calloc(count, size), 1);
-}
-
-void *__wrap_realloc(void *block, size_t size)
-{
-    return allocation_fails() ? NULL : account(__real_realloc(account(block, -1), size), 1);
-}
-
-void __wrap_free(void *block)
-{
-    __real_free(account(block, -1));
-}
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
-
 /* The keys with the hash tag {b} alternate between two servers, and the client finds out at its next request. */
 static ts_server *change_map(ts_deployment *d, int change, int unused_port)
 {
@@ -278,7 +216,7 @@ static void sweep_allocations(bool cluster, bool event)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     vouch_for(d->url, NULL);
-    event_set_mem_functions(__wrap_malloc, __wrap_realloc, __wrap_free);
+    heap_watch_libevent();
     live_with_failure(d->url, event, 0, false); /* libevent keeps some memory for good */
     int allocations = heap.allocations;
     for (int keep_failing = 0; keep_failing < 2; keep_failing++) {
