@@ -187,11 +187,23 @@ static bool has_place(const struct rli_round *round, uint32_t node)
     return round->ticket && round->ticket->node == node;
 }
 
+static bool proves(const struct rli_round *round, uint32_t node)
+{
+    return node != NO_PLACE && round->requests[node].proves;
+}
+
+/* A waiter's attempts are scripts that read the canary themselves, which saves two commands on each server (D3). */
+static bool may_prove(const struct rli_round *round)
+{
+    return round->ticket && !round->insists && (round->kind == RLI_WAIT || round->kind == RLI_SET || round->kind == RLI_GRANT) &&
+           rli_lock_type(round->slots->lock)->proves && round->rounds->env->trust;
+}
+
 enum rli_kind rli_round_kind(const struct rli_round *round, uint32_t node)
 {
     if (node != NO_PLACE && round->requests[node].reclaims)
         return RLI_TOP_UP;
-    if ((has_place(round, node) || round->insists) && round->kind == RLI_SET)
+    if ((has_place(round, node) || round->insists || proves(round, node)) && round->kind == RLI_SET)
         return RLI_TAKE;
     if (has_place(round, node) && round->kind == RLI_RELEASE)
         return RLI_KEEP;
@@ -250,8 +262,7 @@ struct rli_request *rli_round_request(struct rli_round *round, uint32_t node, rl
                                     .whole_script = round->whole_script};
     if (request->intent >= RLI_INTENT_EXTEND)
         rli_node_note_life(request->route, full_life(round->slots));
-    if (has_place(round, node) && request->life && rli_lock_type(round->slots->lock)->hands_over)
-        request->proves = round->kind == RLI_WAIT || round->kind == RLI_SET;
+    request->proves = may_prove(round) && request->life;
     round->open |= rli_bit(node);
     return request;
 }
@@ -424,7 +435,6 @@ RLI_COLD static void name_place(const struct rli_round *round, uint32_t node, st
     subject->waited = rli_max(rli_until(rli_now(), round->since), 0);
     subject->queue_life = 2 * terms->reserve + 4 * terms->check + terms->node_timeout; /* longer than until anyone's next look */
     subject->due = round->due;
-    subject->canary = round->requests[node].proves ? round->rounds->env->canary : NULL;
 }
 
 RLI_COLD static void build_query(const struct rli_round *round, uint32_t node, bool whole_script, struct rli_command *ret)
@@ -460,6 +470,7 @@ bool rli_round_build(const struct rli_round *round, uint32_t node, bool whole_sc
     }
     subject.question = round->question;
     subject.insists = round->insists;
+    subject.canary = proves(round, node) ? round->rounds->env->canary : NULL;
     if ((slot->lock->queue && !is_plain(round, node)) || round->kind == RLI_TRY_QUEUE)
         name_queue(round, &subject, ret->queue);
     if (has_place(round, node))
@@ -544,7 +555,7 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         return mask;
     if (rounds->plain && works_without_queue(round))
         alike &= ~rounds->plain;
-    if (round->kind == RLI_VOUCH) /* each by the name of its run */
+    if (round->kind == RLI_VOUCH || may_prove(round)) /* the command depends on the connection */
         alike = 0;
     if (alike && rli_round_build(round, NO_PLACE, round->whole_script, &command))
         size = rli_format(&command, bytes, sizeof bytes);

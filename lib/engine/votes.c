@@ -263,6 +263,20 @@ static struct rli_answer decode(const struct rli_round *round, uint32_t node, co
     return answer;
 }
 
+/* Is the reply a grant with a proof (D3)? That is the proof alone, or {fencing token, proof}. */
+RLI_COLD static bool decode_proved(enum rli_kind kind, const struct rli_reply *reply, struct rli_proof *ret_proof,
+                                   struct rli_answer *ret)
+{
+    bool fenced = kind == RLI_GRANT;
+
+    if (fenced ? reply->type != RLI_ARRAY || reply->elements != 2 || reply->ints != 1 : reply->type != RLI_BULK)
+        return false;
+    *ret_proof = rli_proof_read(reply->text, reply->text_len);
+    *ret = fenced ? rli_answer_from_reply(kind, &(struct rli_reply){.type = RLI_INTEGER, .integer = reply->values[0]})
+                  : rli_answer_lost(RL_NODE_YES, 0);
+    return ret_proof->canary != NULL;
+}
+
 /* What an extension is told by a node that may have forgotten the lock. True: the lock is being put back there, which is the vote. */
 RLI_COLD static bool doubt(struct rli_request *request, struct rli_answer *answer)
 {
@@ -351,9 +365,8 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
             return;
         no_memory = true;
     }
-    if (request->proves && reply->type == RLI_BULK)
-        proof = rli_proof_read(reply->text, reply->text_len);
-    answer = proof.canary ? rli_answer_lost(RL_NODE_YES, 0) : decode(round, request->node, reply, &values);
+    if (!request->proves || !decode_proved(kind, reply, &proof, &answer))
+        answer = decode(round, request->node, reply, &values);
     if (send_plainly(request, &answer, now))
         return;
     answer.sent = request->sent;

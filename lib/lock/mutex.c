@@ -22,6 +22,8 @@ static void grant(struct rli_command *command, const struct rli_subject *subject
         rli_arg_place(command, subject);
     else if (subject->insists)
         rli_arg_word(command, "*");
+    else if (subject->canary)
+        rli_arg_word(command, "");
 }
 
 /* SET, where the lock may be reserved: for us; or for anybody, to a waiter that insists and to a holder that sets it again. */
@@ -31,6 +33,8 @@ RLI_COLD static void take(struct rli_command *command, const struct rli_subject 
     rli_arg_number(command, ttl / RLI_MS);
     if (subject->place)
         rli_arg_place(command, subject);
+    else if (subject->canary) /* on a server without our place, no reservation is ours */
+        rli_arg_word(command, "");
 }
 
 RLI_COLD static void top_up(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
@@ -115,5 +119,9 @@ void rli_mutex_build(struct rli_command *command, enum rli_kind kind, const stru
         rli_arg_word(command, subject->canary);
 }
 
-const struct rli_lock_type rli_mutex = {
-    .build = rli_mutex_build, .begin_batch = rli_command_renew, .hands_over = true, .lines_up = true, .shortens = true};
+const struct rli_lock_type rli_mutex = {.build = rli_mutex_build,
+                                        .begin_batch = rli_command_renew,
+                                        .hands_over = true,
+                                        .proves = true,
+                                        .lines_up = true,
+                                        .shortens = true};

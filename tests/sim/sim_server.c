@@ -565,11 +565,12 @@ static void note_answer(int conn, int script, int keys, char **argv)
             say_of(conn, token, answer != 1);
         was_asked_to_extend(conn, token, answer, true);
     }
-    if (script == RLI_SCRIPT_GRANT ? lua_isnumber(lua, -1) : script == RLI_SCRIPT_FENCED_TOP_UP && lua_istable(lua, -1))
+    if (script == RLI_SCRIPT_GRANT ? lua_isnumber(lua, -1) || (lua_istable(lua, -1) && lua_objlen(lua, -1))
+                                   : script == RLI_SCRIPT_FENCED_TOP_UP && lua_istable(lua, -1))
         say_of(conn, argv[5], false);
     if (script == RLI_SCRIPT_WAIT)
         waits_note_place(net_conn_server(conn), strstr(argv[3 + keys], "\n0"));
-    if ((script == RLI_SCRIPT_TAKE && lua_istable(lua, -1)) || (script == RLI_SCRIPT_WAIT && lua_tonumber(lua, -1) == 1))
+    if ((script == RLI_SCRIPT_TAKE && lua_toboolean(lua, -1)) || (script == RLI_SCRIPT_WAIT && lua_tonumber(lua, -1) == 1))
         say_of(conn, argv[script == RLI_SCRIPT_TAKE ? 4 : 6], false);
     if (script == RLI_SCRIPT_TAKE_ALL && lua_type(lua, -1) != LUA_TSTRING)
         say_of(conn, argv[3 + keys], false);

@@ -223,10 +223,10 @@ local function refusal(list, mode, line, own, may_move)
 end
 
 -- Adds the token's line. entry: the caller's queue entry; "" if it has none; "*" to ignore the queue and reservations.
--- Returns OK, or with a counter the fencing token. A refusal is {0, ms left, the next free permit above the token's, the
--- lowest free permit, holder}, with 1024 for no permit; or nil for a key of another type. A token that is there already is
--- refused, so that two URLs of one server do not count twice.
-function operations.take(token, ms, entry, px, grain)
+-- Returns OK, or with a counter the fencing token; with the canary's key, the proof or {fencing token, proof}.
+-- A refusal is {0, ms left, the next free permit above the token's, the lowest free permit, holder}, with 1024 for no permit;
+-- or nil for a key of another type. A token that is there already is refused, so that two URLs of one server do not count twice.
+function operations.take(token, ms, entry, canary, px, grain)
   local value = redis.pcall('GET', KEYS[1])
   if type(value) == 'table' then return not string.find(value.err, 'WRONGTYPE', 1, true) and value end
   local list, mode, own = list_of(KEYS[1], value), mode_of(token), reservation_of(entry)
@@ -251,6 +251,8 @@ function operations.take(token, ms, entry, px, grain)
   put(list, token, mode, ms)
   if in_turn then admit(list) end
   store(list, true)
+  local proof = canary and canary ~= '' and prove(canary)
+  if proof then return fence and {fence, proof} or proof end
   return fence or redis.status_reply('OK')
 end
 

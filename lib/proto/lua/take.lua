@@ -2,7 +2,7 @@
 -- SET NX PX that also replaces a reservation.
 --
 -- KEYS    lock
--- ARGV    token, ms, [the waiter whose reservation it replaces; anybody's if absent], [the canary's key]
+-- ARGV    token, ms, [the waiter whose reservation it replaces, or ""; anybody's if absent], [the canary's key]
 -- Result  OK, or the proof if there is a canary key; nil if the lock is held, or reserved for another waiter
 
 --#include reservation

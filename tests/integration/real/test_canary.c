@@ -39,24 +39,53 @@ static int64_t requests(struct net *net, const char *command)
     return ts_proxy_requests(net->at[0], command) + ts_proxy_requests(net->at[1], command) + ts_proxy_requests(net->at[2], command);
 }
 
-/* D3: the server with the queue is not asked for its canary by a command. After a pause it is: a busy machine may need several tries. */
+enum { PLAIN, FENCED, SHARED, WAYS = (FENCED | SHARED) + 1 }; /* each takes a lock by another script, or with another reply */
+
+static rl_client *trusting_for(int way, const char *urls)
+{
+    rl_options options = options_with(SOON, 300);
+    options.trust = RL_TRUST_AUTO;
+    options.fence = way & FENCED ? RL_FENCE_QUORUM : RL_FENCE_NONE;
+    return client_with(urls, &options);
+}
+
+static int wait_and_release(int way, rl_client *client, int64_t wait_ms)
+{
+    rl_request request;
+    rl_lock *lock;
+
+    rl_request_init(&request);
+    request.name = "job";
+    request.name_len = 3;
+    request.ttl_ms = LONG;
+    request.wait_ms = wait_ms;
+    request.shared = (way & SHARED) != 0;
+    int rc = rl_acquire_with(client, &request, NULL, &lock);
+    if (rc != RL_OK)
+        return rc;
+    ts_equal(rl_lock_fence(lock) > 0, (way & FENCED) != 0);
+    return rl_release(lock);
+}
+
+/* D3: a waiter asks no server for its canary by a command. After a pause it does: a busy machine may need several tries. */
 static void scripts_of_the_queue_read_it(void **state)
 {
     (void)state;
-    for (int count = 3; count >= 1; count -= 2) {
+    for (int i = 0; i < 2 * WAYS; i++) {
+        int count = i < WAYS ? 3 : 1, way = i % WAYS;
         struct net net;
         int64_t asked = count;
         net_start(&net);
-        rl_client *client = trusting(count == 1 ? ts_proxy_url(net.at[0]) : net.urls, RL_TRUST_AUTO);
+        rl_client *client = trusting_for(way, count == 1 ? ts_proxy_url(net.at[0]) : net.urls);
         warm_up(client);
-        for (int64_t end = ts_mono_ms() + SOON; asked == count && !ts_is_past(end);) {
+        for (int64_t end = ts_mono_ms() + SOON; asked && !ts_is_past(end);) {
             meet_a_holder(client, p.at, count);
             int64_t before = requests(&net, "GET");
-            cycle(client, LONG);
+            ts_equal(wait_and_release(way, client, LONG / 2), RL_OK);
             ts_equal(rl_inspect(client, "job", 3, NULL), RL_OK); /* all have answered */
             asked = requests(&net, "GET") - before;
         }
-        ts_equal(asked, count - 1);
+        ts_check(!asked, "way %d: %d of %d servers were asked", way, (int)asked, count);
         rl_client_free(client);
         net_stop(&net);
     }
@@ -66,18 +95,50 @@ static void scripts_of_the_queue_read_it(void **state)
 static void scripts_tell_of_a_loss(void **state)
 {
     (void)state;
-    for (int stepped = 0; stepped < 2; stepped++) {
+    for (int i = 0; i < 2 * WAYS; i++) {
+        int stepped = i / WAYS, way = i % WAYS;
         ts_server *server = ts_server_start_with(&(ts_server_options){.own_clock = stepped});
-        rl_client *client = trusting(ts_server_url(server), RL_TRUST_AUTO);
+        rl_client *client = trusting_for(way, ts_server_url(server));
         meet_a_holder(client, &server, 1);
         if (stepped)
             ts_server_step(server, 2 * LONG);
         else
             ts_command(server, "FLUSHALL");
-        ts_equal(refused(client, "job", LONG, 50, NULL), RL_BUSY);
+        ts_equal(wait_and_release(way, client, 50), RL_BUSY);
         rl_client_free(client);
         ts_check(ts_wait_absent(server, "rl:job", SOON), "what did not count was not released");
         ts_server_stop(server);
+    }
+}
+
+/* D3: the same on the servers without the queue. Two of three lose their data, so in one case the queue's server is not among them. */
+static void scripts_tell_of_a_loss_on_any_server(void **state)
+{
+    (void)state;
+    for (int intact = 0; intact < 3; intact++) {
+        for (int i = 0; i < 3; i++)
+            make_fresh(p.at[i]);
+        rl_client *client = trusting_for(PLAIN, p.urls);
+        meet_a_holder(client, p.at, 3);
+        ts_command(p.at[(intact + 1) % 3], "FLUSHALL");
+        ts_command(p.at[(intact + 2) % 3], "FLUSHALL");
+        ts_equal(wait_and_release(PLAIN, client, 50), RL_BUSY);
+        rl_client_free(client);
+    }
+}
+
+/* D3: away from the queue's server, the script does no more than SET NX would. */
+static void scripts_leave_the_reservations_of_others(void **state)
+{
+    (void)state;
+    for (int reserved = 0; reserved < 3; reserved++) {
+        rl_client *client = trusting_for(PLAIN, p.urls);
+        meet_a_holder(client, p.at, 3);
+        ts_command(p.at[reserved], "SET rl:job %s PX %d", "~1 other", LONG);
+        (void)wait_and_release(PLAIN, client, 20);
+        rl_client_free(client);
+        assert_string_equal(ts_command(p.at[reserved], "GET rl:job"), "~1 other");
+        ts_del(p.at[reserved], "rl:job");
     }
 }
 
@@ -408,6 +469,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         REAL_TEST(scripts_of_the_queue_read_it),
         REAL_TEST(scripts_tell_of_a_loss),
+        REAL_TEST(scripts_leave_the_reservations_of_others),
+        REAL_TEST(scripts_tell_of_a_loss_on_any_server),
         REAL_TEST(where_scripts_cannot_read_it),
         REAL_TEST(where_it_is_withheld),
         REAL_TEST(it_is_read_by_default),
