@@ -503,6 +503,7 @@ RLI_COLD void rli_node_ended(struct rli_node *node, int sys_errno, rli_instant n
 static void drain(struct rli_node *node, rli_instant now)
 {
     node->state = RLI_NODE_DRAINING;
+    node->trust.bare = false;
     node->expires = rli_add(now, node->env->terms.cleanup_timeout);
     rli_node_want(node, RLI_WANT_SHUTDOWN);
 }

@@ -539,6 +539,8 @@ static void end_waiting(struct rli_node *node, rli_instant now)
 
 void rli_node_tick(struct rli_node *node, rli_instant now)
 {
+    if (node->role && node->trust.bare && now >= node->address_expires) /* it may go on waiting for the other shards */
+        node->pool->compare(node->pool, now);
     if (node->trust.bare && now >= node->address_expires) {
         enrol_bare(node, now);
     } else if (node->state == RLI_NODE_GREETING && !node->conn.greeting.count) {

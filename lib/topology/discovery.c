@@ -516,17 +516,33 @@ static bool has_canary_to_write(const struct rli_discovery *d)
     return false;
 }
 
+static bool awaits_new_mark(const struct rli_node *node)
+{
+    return rli_node_awaits_poll_since(node) != RLI_NEVER && node->conn.pending.fresh;
+}
+
+/* New shards are marked together or not at all: one canary alone would show a data loss on the others (T10). */
+static bool may_mark_new(const struct rli_discovery *d)
+{
+    for (uint32_t i = 0; i < d->shard_count; i++)
+        if (awaits_new_mark(d->shards[i]->node) && !may_write_canary(d, d->shards[i]))
+            return false;
+    return true;
+}
+
 /* Returns true if a handshake or a request still waits for a canary. */
 static bool write_canaries(struct rli_discovery *d, rli_instant now)
 {
-    bool waits = false;
+    bool waits = false, marks = may_mark_new(d);
 
     for (uint32_t i = 0; i < d->shard_count; i++) {
         struct rli_node *node = d->shards[i]->node;
 
         if (rli_node_awaits_poll_since(node) == RLI_NEVER)
             continue;
-        if (may_write_canary(d, d->shards[i]))
+        if (awaits_new_mark(node) && now >= rli_add(node->conn.pending.since, node->env->terms.node_timeout))
+            rli_servers_read_again(node, now);
+        else if (awaits_new_mark(node) ? marks : may_write_canary(d, d->shards[i]))
             rli_node_write_canary(node, now);
         else
             waits |= node->state == RLI_NODE_GREETING || node->waiting.first;
@@ -607,6 +623,7 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
 static void lost(struct rli_request *request, const struct rli_answer *why, rli_instant now)
 {
     static const char unconfirmed[] = "too few servers confirm the new primary";
+    static const char undecided[] = "it has no canary, and not all other servers have said whether they have one";
     struct rli_discovery *d = discovery_of(request);
     struct rli_node *node = request->route;
     struct rli_answer answer = *why;
@@ -628,9 +645,9 @@ static void lost(struct rli_request *request, const struct rli_answer *why, rli_
         park(d, request);
         return;
     }
-    if (!answer.text && rli_node_awaits_poll_since(node) != RLI_NEVER) {
-        answer.text = unconfirmed;
-        answer.text_len = sizeof unconfirmed - 1;
+    if (!answer.text && (node->trust.bare || rli_node_awaits_poll_since(node) != RLI_NEVER)) {
+        answer.text = node->trust.bare ? undecided : unconfirmed;
+        answer.text_len = strlen(answer.text);
     }
     engine_sink(d)->lost(request, &answer, now);
 }

@@ -8,6 +8,8 @@
 #include <strings.h>
 
 static const rli_span a_moment = 25 * RLI_MS; /* for another client to write the canary of a new server */
+/* A shard that has failed is tried again, before the others start a grace period, until its back-off has grown to this. */
+static const rli_span hopeless_backoff = 1000 * RLI_MS;
 
 /* A node whose server is one of a voter's several. */
 struct addressed_node {
@@ -55,7 +57,7 @@ static void consult_shards(const struct rli_servers *servers, bool acquires, rli
         struct rli_node *node = servers->nodes[i];
         if (node->role != RLI_ROLE_PRIMARY || !node->keeps_locks || node->trust.bare)
             continue;
-        if (!node->backoff)
+        if (node->backoff < hopeless_backoff)
             rli_node_call(node, now);
         if (acquires && rli_node_may_enrol(node) && node->trust.unmarked && !node->conn.consulted) {
             node->conn.consulted = true;
@@ -70,6 +72,25 @@ static bool is_awaited(const struct rli_node *node)
     if (node->state == RLI_NODE_UNROUTED)
         return !node->backoff;
     return rli_node_is_in_the_making(node) || (node->state == RLI_NODE_READY && (node->waiting.first || node->conn.consulted));
+}
+
+/* Is another shard of the node's voter still to be heard, if only at a later try? */
+static bool awaits_shard(const struct rli_servers *servers, const struct rli_node *node)
+{
+    for (uint32_t i = 0; i < servers->count; i++) {
+        const struct rli_node *other = servers->nodes[i];
+        if (other->voter != node->voter || other->role != RLI_ROLE_PRIMARY || !other->keeps_locks || other->trust.bare)
+            continue;
+        if (other->state == RLI_NODE_READY ? other->conn.consulted : other->backoff < hopeless_backoff)
+            return true;
+    }
+    return false;
+}
+
+void rli_servers_read_again(struct rli_node *node, rli_instant now)
+{
+    node->trust.bare = node->conn.pending.waits = false;
+    rli_node_resume(node, UINT64_MAX, now);
 }
 
 /* Servers are new if none has a canary, or had one during this client's life. That is known once all
@@ -101,8 +122,14 @@ RLI_COLD static void compare(struct rli_pool *pool, rli_instant now)
         awaited |= servers->nodes[i]->keeps_locks && !servers->nodes[i]->trust.bare && is_awaited(servers->nodes[i]);
     for (uint32_t i = 0; i < servers->count; i++) {
         struct rli_node *node = servers->nodes[i];
-        if (node->trust.bare && (!awaited || met))
+        if (!node->trust.bare)
+            continue;
+        if (!met && awaits_shard(servers, node)) {
+            if (now >= node->address_expires)
+                rli_servers_read_again(node, now);
+        } else if (!awaited || met) {
             node->address_expires = rli_min(node->address_expires, rli_add(now, a_moment));
+        }
     }
 }
 

@@ -6,6 +6,7 @@
 #include "topology/sources.h"
 
 #include "os/sock_scope.h"
+#include "proto/answer.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -83,17 +84,77 @@ bool rli_sources_init(struct rli_sources *sources, struct rli_voter *voter, cons
     return true;
 }
 
+/* A source's requests are part of it, so they must leave the node's queues with it. */
+static void unqueue(struct rli_node *node, struct rli_request *request)
+{
+    if (request->state != RLI_REQUEST_IDLE)
+        rli_queue_remove(request->state == RLI_REQUEST_OWED ? &node->owed : &node->waiting, request);
+}
+
 void rli_sources_free(struct rli_sources *sources)
 {
     for (struct rli_source *source; (source = sources->first);) {
         sources->first = source->next;
-        if (source->request.state != RLI_REQUEST_IDLE) /* it is part of the source, so it must leave the node's queue */
-            rli_queue_remove(source->request.state == RLI_REQUEST_OWED ? &source->node->owed : &source->node->waiting,
-                             &source->request);
+        unqueue(source->node, &source->request);
+        unqueue(source->node, &source->id_request);
         free_source(source);
     }
     rli_slot_map_free(&sources->majority);
     rli_slot_map_free(&sources->scratch);
+}
+
+/* ---- Which cluster node a source is (T1) ----------------------------------------------------- */
+
+static void on_id(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply, rli_instant now)
+{
+    struct rli_source *source = ((const struct rli_sources *)node->owner)->first;
+
+    (void)now;
+    while (&source->id_request != request)
+        source = source->next;
+    if (reply->type == RLI_BULK && reply->text_len <= RLI_NODE_ID)
+        snprintf(source->id, sizeof source->id, "%.*s", (int)reply->text_len, reply->text);
+    source->id_refused = reply->type == RLI_ERROR && !rli_is_busy(reply) && !rli_is_loading(reply);
+}
+
+/* Goes ahead of the poll, once per connection. A server that had no vote is asked again, since CLUSTER RESET changes its id. */
+static void ask_for_id(struct rli_source *source, rli_instant now)
+{
+    struct rli_command command;
+
+    if (source->node->conn.asked && source->answer.self)
+        return;
+    source->id[0] = '\0';
+    source->id_refused = false;
+    rli_command_begin(&command);
+    rli_arg_word(&command, "CLUSTER");
+    rli_arg_word(&command, "MYID");
+    source->id_request.on_reply = on_id;
+    if (source->id_request.state == RLI_REQUEST_IDLE && rli_node_write(source->node, &command))
+        rli_node_owed(source->node, &source->id_request, now);
+}
+
+/* Finds the source's own entry in its answer. The parser has gone by the address, which is only a fallback: a node that restarts
+ * elsewhere lists itself at its old address, and may have got that of another node.
+ *
+ * The entry gets the address at which the node has answered. So a seed votes only once that address is announced: any other may be
+ * a load balancer's. */
+static void identify(struct rli_source *source)
+{
+    const struct rli_url *url = source->node->url;
+
+    if (source->id_refused)
+        return;
+    source->answer.self = NULL;
+    for (uint32_t i = 0; i < source->answer.primary_count && source->announced; i++) {
+        struct rli_primary *primary = &source->answer.primaries[i];
+
+        if (strcmp(primary->id, source->id) != 0)
+            continue;
+        snprintf(primary->host, sizeof primary->host, "%s", url->host);
+        primary->port = url->port;
+        source->answer.self = primary;
+    }
 }
 
 /* ---- Asking ---------------------------------------------------------------------------------- */
@@ -125,6 +186,7 @@ static void ask(struct rli_sources *sources, struct rli_source *source, rli_inst
     source->named_in = sources->poll;
     if (source->done_in == sources->poll || request->state != RLI_REQUEST_IDLE)
         return;
+    source->asked = now;
     /* The wait for a connection ends with the attempt to make one. */
     *request = (struct rli_request){.owner = source, .route = source->node, .sent = RLI_GONE, .deadline = RLI_NEVER};
     if (rli_node_refuses(source->node, false, false, true, now, &why) || !rli_node_send(source->node, request, NULL, 0, now))
@@ -141,8 +203,14 @@ static void ask_primaries(struct rli_sources *sources, const struct rli_slot_map
             source = source->next;
         if (!source && primary->port)
             source = add(sources, primary->host, primary->port, primary);
-        if (source)
-            ask(sources, source, now);
+        if (!source)
+            continue;
+        if (!source->announced) {
+            source->announced = true;
+            if (source->answered_in == sources->poll)
+                identify(source);
+        }
+        ask(sources, source, now);
     }
 }
 
@@ -183,10 +251,25 @@ static bool awaits_answer(const struct rli_sources *sources)
     return false;
 }
 
+/* When an undecided poll ends. Once most sources have answered, asking them again is more promising than waiting for one that is
+ * overdue. A source that is merely slow gets twice its latency, since it may first have to answer the poll before. */
+static rli_instant ends_at(const struct rli_sources *sources)
+{
+    uint32_t all = (uint32_t)rli_max(sources->tally.sources, sources->rules->asks_primaries ? sources->known->primary_count : 0);
+    rli_span slowest = 0;
+
+    if (2 * sources->tally.voters <= all)
+        return rli_add(sources->started, node_timeout(sources));
+    for (const struct rli_source *source = sources->first; source; source = source->next)
+        if (source->named_in == sources->poll)
+            slowest = rli_max(slowest, source->latency);
+    return rli_add(sources->started, rli_min(poll_spacing + 2 * slowest, node_timeout(sources)));
+}
+
 rli_instant rli_sources_deadline(const struct rli_sources *sources)
 {
     if (sources->running)
-        return awaits_answer(sources) ? rli_add(sources->started, node_timeout(sources)) : RLI_GONE;
+        return awaits_answer(sources) ? ends_at(sources) : RLI_GONE;
     return sources->wanted ? rli_add(sources->started, poll_spacing) : RLI_NEVER;
 }
 
@@ -239,7 +322,7 @@ struct rli_poll_news rli_sources_advance(struct rli_sources *sources, bool for_c
 {
     struct rli_poll_news news = {0};
     const uint32_t *decided = for_canary ? &sources->tally.confirmed : &sources->tally.served;
-    bool late = now >= rli_add(sources->started, node_timeout(sources));
+    bool late = now >= ends_at(sources);
 
     if (sources->untallied && *decided < RLI_SLOTS)
         news.majority = tally(sources, late || !awaits_answer(sources));
@@ -324,6 +407,8 @@ static void sent(struct rli_request *request, rli_instant now)
     struct rli_map_source origin = {
         .host = node->url->host, .port = node->url->port, .scope = (uint8_t)rli_address_scope(&node->worked)};
 
+    if (sources->rules->asks_primaries)
+        ask_for_id(source, now);
     request->deadline = rli_add(now, node_timeout(sources));
     source->sent_in = sources->poll;
     source->answered_in = 0;
@@ -346,6 +431,9 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
     struct rli_source *source = request->owner;
     enum rli_map_status status = rli_map_parser_end(&source->parser, reply);
 
+    source->latency = rli_min(rli_until(now, source->asked), node_timeout(sources));
+    if (sources->rules->asks_primaries)
+        identify(source);
     if (source->sent_in != sources->poll) {
         if (sources->running && source->named_in == sources->poll)
             ask(sources, source, now);
@@ -364,8 +452,10 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
 static void lost(struct rli_request *request, const struct rli_answer *why, rli_instant now)
 {
     struct rli_sources *sources = request->route->owner;
+    struct rli_source *source = request->owner;
 
-    note_failure(sources, request->owner, why);
+    source->latency = 0;
+    note_failure(sources, source, why);
     sources->heard(sources, now);
 }
 

@@ -21,13 +21,21 @@ struct rli_source {
     struct rli_source *next;
     struct rli_node *node;
     bool listed;          /* in the URL */
+    bool announced;       /* an answer has given its address for a primary */
     uint64_t named_in;    /* the last poll that wanted its answer */
     uint64_t sent_in;     /* the poll during which its request was written */
     uint64_t answered_in; /* the poll for which `answer` counts */
     uint64_t done_in;     /* the last poll in which it answered or failed */
+    rli_instant asked;
+    rli_span latency; /* of its last answer, connecting included; 0 after a failure */
     struct rli_request request;
     struct rli_map_parser parser;
     struct rli_slot_map answer;
+
+    /* In a cluster: what the server on this connection has said to CLUSTER MYID. */
+    struct rli_request id_request;
+    char id[RLI_NODE_ID + 1]; /* "" = not known */
+    bool id_refused;
 };
 
 struct rli_sources {
@@ -70,7 +78,7 @@ struct rli_poll_news {
     bool failed; /* every source has had its say, and too few have answered for any majority */
 };
 
-/* Counts the new answers, and ends the poll if it is decided or out of time. `for_canary`: the poll
+/* Counts the new answers, and ends the poll if it is decided or has waited long enough. `for_canary`: the poll
  * goes on until it has enough answers to write a canary on any primary (T3). */
 struct rli_poll_news rli_sources_advance(struct rli_sources *sources, bool for_canary, rli_instant now);
 

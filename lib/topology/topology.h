@@ -141,6 +141,8 @@ struct rli_endpoint {
 struct rli_node *rli_servers_add_at(struct rli_voter *voter, const struct rli_endpoint *endpoint, enum rli_role role);
 /* "host:port" of the node with that serial, or "" if there is none any more. */
 const char *rli_servers_address(const struct rli_servers *servers, uint32_t serial);
+/* The reading that showed no canary on the node's server is too old to act on. Nothing is written, and an acquisition reads again. */
+void rli_servers_read_again(struct rli_node *node, rli_instant now);
 /* Gives a node the present credentials of its voter's URL. */
 void rli_servers_copy_login(struct rli_node *node, const struct rli_url *url);
 

@@ -206,7 +206,12 @@ bool topology_answers(int conn, int argc, char **argv)
 {
     int server = net_conn_server(conn);
     const struct host *host = &hosts[server];
+    char id[48];
 
+    if (in_cluster(server) && argc == 2 && strcmp(argv[1], "MYID") == 0) {
+        net_reply(conn, id, (size_t)bulk(id, sizeof id, "node", server));
+        return true;
+    }
     if (host->sentinel && argc == 3 && strcmp(argv[0], "SENTINEL") == 0)
         answer_sentinel_master(conn, host);
     else if (in_cluster(server) && argc == 2 && strcmp(argv[0], "CLUSTER") == 0)

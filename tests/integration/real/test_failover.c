@@ -135,6 +135,41 @@ static void t1_a_minority_names_no_primary(void **state)
     stop_service(client);
 }
 
+/* One Sentinel is silent, and another is briefly behind. A poll that waited for the first would outlast the call. */
+static void t1_a_silent_source_does_not_delay_the_next_poll(void **state)
+{
+    (void)state;
+    start_service();
+    announce(P1, 2);
+    silence(0);
+    ts_hostile_answer_once(service.at[1], "SENTINEL MASTER", service.answers[1]);
+    rl_client *client = patient(service.url);
+    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    stop_service(client);
+}
+
+/* Two quick Sentinels disagree for good, so the third decides, although it is slower than the pause between polls. */
+static void t1_a_slow_source_is_heard(void **state)
+{
+    enum { ANSWERS = 40, DELAY_MS = 120 };
+    static ts_step slow[3 * ANSWERS + 1];
+
+    (void)state;
+    start_service();
+    for (size_t i = 0; i < ANSWERS; i++) {
+        slow[3 * i] = (ts_step)TS_EXPECT(NULL);
+        slow[3 * i + 1] = (ts_step)TS_SLEEP(DELAY_MS);
+        slow[3 * i + 2] = (ts_step)TS_SEND_BYTES(service.answers[0], strlen(service.answers[0]));
+    }
+    ts_hostile *third = ts_hostile_start(slow);
+    let_name(1, P2, 2);
+    snprintf(strrchr(service.url, ':'), sizeof ":65535/locks", ":%hu/locks", (unsigned short)ts_hostile_port(third));
+    rl_client *client = patient(service.url);
+    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    ts_hostile_stop(third);
+    stop_service(client);
+}
+
 static void t2_no_reply_counts_without_a_fresh_poll(void **state)
 {
     (void)state;
@@ -331,6 +366,76 @@ static void auto_trust_needs_the_canary(void **state)
     stop_service(client);
 }
 
+/* ---- Scripted cluster nodes ------------------------------------------------------------------ */
+
+/* The primaries a, b and c. All slots but the first two are c's. */
+struct scripted_cluster {
+    ts_hostile *at[3];
+    char url[120], answers[3][256];
+};
+
+/* With own_port, each node lists itself at that port rather than at the one by which the others know it. */
+static void start_scripted_cluster(struct scripted_cluster *cluster, int own_port)
+{
+    static const char *const ids[] = {"$1\r\na\r\n", "$1\r\nb\r\n", "$1\r\nc\r\n"};
+
+    for (int i = 0; i < 3; i++)
+        cluster->at[i] = ts_hostile_start(NULL);
+    for (int i = 0; i < 3; i++) {
+        char *end = stpcpy(cluster->answers[i], "*3\r\n");
+        for (int k = 0; k < 3; k++)
+            end += sprintf(end, "*3\r\n:%d\r\n:%d\r\n*3\r\n$9\r\n127.0.0.1\r\n:%d\r\n%s", k, k < 2 ? k : TS_SLOTS - 1,
+                           k == i && own_port ? own_port : ts_hostile_port(cluster->at[k]), ids[k]);
+        ts_hostile_answer(cluster->at[i], "CLUSTER SLOTS", cluster->answers[i]);
+        ts_hostile_answer(cluster->at[i], "CLUSTER MYID", ids[i]);
+    }
+    snprintf(cluster->url, sizeof cluster->url, "redis+cluster://127.0.0.1:%d", ts_hostile_port(cluster->at[2]));
+}
+
+static void stop_scripted_cluster(const struct scripted_cluster *cluster)
+{
+    for (int i = 0; i < 3; i++)
+        ts_hostile_stop(cluster->at[i]);
+}
+
+/* A node that restarts at another address goes on listing itself at the old one. Here the majority needs the seed's vote. */
+static void t1_a_node_with_an_outdated_own_address_votes(void **state)
+{
+    static struct scripted_cluster cluster;
+    ts_hostile *stranger = ts_hostile_start(NULL);
+
+    (void)state;
+    start_scripted_cluster(&cluster, ts_hostile_port(stranger));
+    ts_hostile_answer(cluster.at[0], "CLUSTER SLOTS", "-ERR out of order\r\n");
+    rl_client *client = patient(cluster.url);
+    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    ts_equal(ts_hostile_count(cluster.at[2], "SET"), 1);
+    ts_equal(ts_hostile_count(stranger, "SET"), 0);
+    rl_client_free(client);
+    ts_hostile_stop(stranger);
+    stop_scripted_cluster(&cluster);
+}
+
+/* Another node has got b's address. Only a node that may not tell its id is taken for the primary at its address. */
+static void t1_a_node_at_the_address_of_a_primary_has_no_vote(void **state)
+{
+    static struct scripted_cluster cluster;
+    static const char *const no_votes[] = {"$1\r\nx\r\n", "-LOADING the data\r\n"};
+
+    (void)state;
+    start_scripted_cluster(&cluster, 0);
+    ts_hostile_answer(cluster.at[0], "CLUSTER SLOTS", "-ERR out of order\r\n");
+    for (int i = 0; i < 2; i++) {
+        ts_hostile_answer(cluster.at[1], "CLUSTER MYID", no_votes[i]);
+        rl_client *client = patient(cluster.url);
+        expect_refusal(client, "job", RL_E_NO_QUORUM, RL_NODE_UNREACHABLE, "1 of 3 cluster nodes answered");
+        ts_hostile_answer(cluster.at[1], "CLUSTER MYID", "-NOPERM not for this user\r\n");
+        ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+        rl_client_free(client);
+    }
+    stop_scripted_cluster(&cluster);
+}
+
 /* ---- Cluster --------------------------------------------------------------------------------- */
 
 /* A shard, its canary's key, and the name of a lock that it keeps. */
@@ -367,6 +472,40 @@ static void t10_new_shards_are_marked_together(ts_deployment *d)
         for (int i = 0; i < 3; i++)
             ts_check(ts_wait_present(d->members[i].server, shard_at(d, i).canary, SOON), "shard %d has no canary", i);
     }
+}
+
+/* The last shard is late for the first acquisition: with all its answers, or only with those to polls. */
+static void t10_a_late_shard_causes_no_grace_period(ts_deployment *d)
+{
+    rl_options options = strict(300);
+    ts_server *late = d->members[2].server;
+
+    options.trust = RL_TRUST_AUTO;
+    for (int only_polls = 0; only_polls < 2; only_polls++) {
+        rl_client *client = client_with(d->url, &options);
+        ts_deployment_reset(d);
+        if (only_polls) {
+            ts_command(late, "ACL SETUSER default -cluster");
+            for (int64_t end = ts_mono_ms() + SOON; rl_inspect(client, "{b}", 3, NULL) != RL_OK;)
+                ts_check(!ts_is_past(end), "no answer from the first shard");
+        } else {
+            ts_server_pause(late);
+        }
+        ts_equal(refused(client, "{b}", LONG, 0, NULL), RL_E_NO_QUORUM);
+        if (only_polls) {
+            ts_sleep_ms(100); /* the readings that showed no canary are older than the node timeout */
+            ts_command(late, "ACL SETUSER default +@all");
+        } else {
+            ts_server_resume(late);
+        }
+        for (int i = 0; i < 3; i++) {
+            rl_lock *lock = NULL;
+            ts_equal(take(client, shard_at(d, i).name, 100L * LONG, SOON, NULL, &lock), RL_OK);
+            rl_lock_free(lock);
+        }
+        rl_client_free(client);
+    }
+    ts_deployment_reset(d);
 }
 
 /* The holder has only ever talked to one shard. */
@@ -474,6 +613,7 @@ static void cluster_rules(void **state)
 
     (void)state;
     t10_new_shards_are_marked_together(d);
+    t10_a_late_shard_causes_no_grace_period(d);
     r2_a_wrong_mark_is_revoked_on_every_shard(d);
     t3_a_shard_does_not_confirm_itself(d);
     t11_a_fresh_reading_is_copied(d);
@@ -487,6 +627,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         REAL_TEST(cluster_rules),
         REAL_TEST(t1_a_minority_names_no_primary),
+        REAL_TEST(t1_a_silent_source_does_not_delay_the_next_poll),
+        REAL_TEST(t1_a_slow_source_is_heard),
+        REAL_TEST(t1_a_node_with_an_outdated_own_address_votes),
+        REAL_TEST(t1_a_node_at_the_address_of_a_primary_has_no_vote),
         REAL_TEST(t2_no_reply_counts_without_a_fresh_poll),
         REAL_TEST(t2_a_replaced_primary_grants_nothing),
         REAL_TEST(t3_an_old_poll_does_not_replace_a_newer_canary),
