@@ -1181,15 +1181,26 @@ static struct cost measure(int nodes, int mode, int count, int turns)
     return cost;
 }
 
+static bool is_cheap(const struct cost *cost, int nodes)
+{
+    return cost->commands <= (nodes == 1 ? 3.1 : 2 * nodes + 1.5) && cost->messages <= 2.0;
+}
+
+/* A releaser that is preempted between two servers is overtaken by the next holder, which then has to ask again. So each crowd gets
+ * several runs: a regression shows in all of them. */
 ON_1_AND_3(a_hand_over_has_few_commands)
 {
     static const int crowds[][3] = {{4, 8, 200}, {4, 32, 320}, {4, 128, 384}, {READER, 65, 520}};
 
     for (size_t i = 0; i < sizeof crowds / sizeof *crowds; i++) {
-        int64_t held_up = ts_held_up_ms();
-        struct cost cost = measure(nodes, crowds[i][0], crowds[i][1], crowds[i][2]);
-        assert_true(cost.commands <= (nodes == 1 ? 3.1 : 2 * nodes + 1.5));
-        assert_true(cost.messages <= 2.0);
+        int64_t held_up;
+        struct cost cost;
+        int runs = 0;
+        do {
+            held_up = ts_held_up_ms();
+            cost = measure(nodes, crowds[i][0], crowds[i][1], crowds[i][2]);
+        } while (!is_cheap(&cost, nodes) && ++runs < 8);
+        assert_true(is_cheap(&cost, nodes));
         if (crowds[i][1] == 32) /* a round takes 40 ms, which a worker may have spent waiting for a processor */
             ts_between(cost.most - cost.fewest, 0, 2 + (ts_held_up_ms() - held_up) / 40);
     }
