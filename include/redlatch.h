@@ -202,6 +202,10 @@ typedef struct rl_options {
     /* NULL, or called once, when the client is freed and no connect callback is running. Freeing a client does not wait for a callback, so
      * this may run later, on the callback's thread. It must not call the library. Not called if making the client failed. Since 0.3. */
     void (*connect_free)(void *connect_data);
+    /* 0 (default) = a URL's query may weaken RL_TLS_VERIFY_FULL; otherwise such a query is ignored. `verify = full` in a config file sets
+     * this. Since 0.3. */
+    uint32_t require_verify;
+    uint32_t reserved; /* 0 */
 } rl_options;
 
 /* What becomes of a lock while it is held. The numbers are part of the ABI. */
@@ -365,7 +369,8 @@ RL_API RL_CHECK int rl_duration_parse(const char *text, int64_t default_unit_ms,
  *     Commas, semicolons, blanks or line breaks separate the URLs; quotes and a trailing separator are accepted. The list is shorter than
  *     RL_MAX_INPUT bytes, and a password has at most RL_MAX_PASSWORD.
  *     The query may set db, username, password, ssl=true, ssl_ca_certs, ssl_ca_path, ssl_certfile and ssl_keyfile. Only ssl_cert_reqs=none,
- *     skip_verify=true and ssl_check_hostname=false weaken verification. All TLS URLs of a client must agree on these, and with options->tls.
+ *     skip_verify=true and ssl_check_hostname=false weaken verification, unless options->require_verify is set. All TLS URLs of a client
+ *     must agree on these, and with options->tls.
  *     Pool, timeout and retry parameters of other clients are ignored; any other parameter is refused.
  * options: NULL for the defaults; copied.
  * *ret_client: the client, to be freed with rl_client_free.

@@ -113,12 +113,14 @@ static int fault_of_struct(int status)
 }
 
 /* Only who uses TLS pays for it. */
-static int prepare_tls(struct rli_client *client, const rl_tls *theirs, struct rli_fault *ret_fault)
+static int prepare_tls(struct rli_client *client, const rl_tls *theirs, bool require_verify, struct rli_fault *ret_fault)
 {
     rl_tls options;
     int rc = rli_tls_options_read(theirs, &options);
 
     ret_fault->what = fault_of_struct(rc);
+    if (rc == RL_OK && require_verify && options.verify == RL_TLS_VERIFY_FULL)
+        rli_urls_require_verify(client->urls, client->env.terms.nodes);
     if (rc == RL_OK)
         rc = rli_urls_merge_tls(client->urls, client->env.terms.nodes, &options, ret_fault);
     for (uint32_t i = 0; i < client->env.terms.nodes && rc == RL_OK; i++) {
@@ -172,7 +174,7 @@ static int configure(struct rli_client *client, const char *list, const rl_optio
     }
     rc = refuse_options_for_topology(client->urls, count, &options, ret_fault);
     if (!rc)
-        rc = prepare_tls(client, options.tls, ret_fault);
+        rc = prepare_tls(client, options.tls, options.require_verify, ret_fault);
     if (rc)
         return rc;
     client->env.fence = options.fence ? (enum rli_fence)(options.fence - RL_FENCE_NONE) : RLI_FENCE_NONE;

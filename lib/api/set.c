@@ -124,7 +124,7 @@ static int place_tls(struct rli_config *config, char *room, size_t size, rl_read
     return RL_OK;
 }
 
-/* In an rl_tls, "full" looks like the default, which a URL's query may weaken. So that conflict can only be found here. */
+/* A file that contradicts itself is refused. For URLs from elsewhere, options->require_verify decides. */
 static int check_verify(const struct rli_config *config, rl_read_error *error)
 {
     struct rli_url urls[RL_MAX_NODES];

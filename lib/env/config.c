@@ -445,8 +445,10 @@ static int store(struct parser *p, const struct key *key, uint32_t line, const u
     memcpy(field, value, key->size);
     *set_on = line;
     p->config->has_tls |= is_tls(key);
-    if (key->words == &checks)
+    if (key->words == &checks) {
         p->config->verify_line = line;
+        p->config->options.require_verify |= value->number == RL_TLS_VERIFY_FULL;
+    }
     return RL_OK;
 }
 

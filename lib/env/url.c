@@ -664,6 +664,14 @@ int rli_urls_merge_tls(const struct rli_url *urls, uint32_t count, rl_tls *tls, 
     return RL_OK;
 }
 
+void rli_urls_require_verify(struct rli_url *urls, uint32_t count)
+{
+    for (struct rli_url *url = urls; url < urls + count; url++) {
+        url->has_verify = false;
+        url->verify = RL_TLS_VERIFY_FULL;
+    }
+}
+
 bool rli_url_same_login(const struct rli_url *a, const struct rli_url *b)
 {
     return same_text(a->user, b->user) && same_text(a->password, b->password) && same_text(a->sentinel_user, b->sentinel_user) &&

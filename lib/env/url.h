@@ -56,6 +56,9 @@ void rli_urls_free(struct rli_url *urls, uint32_t count);
  * RL_E_INVALID with the fault if its TLS URLs disagree with each other or with *tls. */
 int rli_urls_merge_tls(const struct rli_url *urls, uint32_t count, rl_tls *tls, struct rli_fault *ret_fault);
 
+/* Forgets what the queries say about verification, so that they cannot weaken it. */
+void rli_urls_require_verify(struct rli_url *urls, uint32_t count);
+
 bool rli_url_same_login(const struct rli_url *a, const struct rli_url *b);
 
 /* host:port, or the path. Of several hosts the lowest is taken, so that their order does not matter; "/service" follows a Sentinel. */

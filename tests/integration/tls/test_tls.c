@@ -116,6 +116,38 @@ static void less_can_be_asked_for(void **state)
     expect(good.url, &tls, RL_OK, NULL);
 }
 
+/* The URL is not in the config file, as when it comes from a secret. */
+static int lock_with_config(const char *query, const char *ca, const char *settings)
+{
+    char path[sizeof certs + 8], url[128], buffer[2048];
+    rl_options options = secured(NULL);
+    rl_lock *lock = NULL;
+    snprintf(path, sizeof path, "%s/conf", certs);
+    snprintf(url, sizeof url, "%s?%s", good.url, query);
+    FILE *file = fopen(path, "we");
+    assert_non_null(file);
+    fprintf(file, "ca_file = %s\n%s\n", cert_path(ca, "crt"), settings);
+    ts_equal(fclose(file), 0);
+    ts_equal(rl_options_read_with(path, &options, buffer, sizeof buffer, NULL, NULL), RL_OK);
+    rl_client *client = client_with(url, &options);
+    ts_equal(rl_client_reload_tls(client, options.tls), RL_OK); /* applies the query again */
+    int rc = take(client, "one", LONG, 0, NULL, &lock);
+    if (lock)
+        ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+    return rc;
+}
+
+static void verify_full_in_a_config_file_outranks_a_query(void **state)
+{
+    (void)state;
+    ts_equal(lock_with_config("skip_verify=true", "other_ca", ""), RL_OK);
+    ts_equal(lock_with_config("skip_verify=true", "other_ca", "verify = full"), RL_E_NO_QUORUM);
+    ts_equal(lock_with_config("skip_verify=true", "ca", "verify = full"), RL_OK);
+    ts_equal(lock_with_config("ssl_check_hostname=false", "ca", "server_name = no.example"), RL_OK);
+    ts_equal(lock_with_config("ssl_check_hostname=false", "ca", "server_name = no.example\nverify = full"), RL_E_NO_QUORUM);
+}
+
 /* ---- Who are we? -------------------------------------------------------------------------------------------------------------- */
 
 static void a_server_may_want_a_certificate(void **state)
@@ -483,6 +515,7 @@ int main(void)
         ts_test(the_server_is_who_it_says),
         ts_test(anybody_else_is_refused),
         ts_test(less_can_be_asked_for),
+        ts_test(verify_full_in_a_config_file_outranks_a_query),
         ts_test(a_server_may_want_a_certificate),
         ts_test(certificates_can_be_read_anew),
         ts_test(faults_of_files_are_named),
