@@ -341,6 +341,7 @@ RLI_HOT void rli_op_step(struct rli_op *op, struct rli_input *in, rli_instant no
     if (a.clean)
         not_cleaned = clean(op, a.clean, a.keep, now);
     if (a.fresh_token && !fresh_token(op)) {
+        rli_queue_leave(op, now); /* or its reservation would keep others out */
         rli_op_finish(op, RL_E_NO_MEMORY, now);
         return;
     }

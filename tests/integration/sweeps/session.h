@@ -41,6 +41,22 @@ static inline int session_acquire(struct session *session, const char *name, int
     return call.status;
 }
 
+static inline int session_acquire_with(struct session *session, const rl_request *request, rl_lock **ret_lock)
+{
+    struct call call = {0};
+
+    *ret_lock = NULL;
+    if (!session->event)
+        return rl_acquire_with(session->client, request, NULL, ret_lock);
+    int rc = rl_async_acquire(session->loop.async, request, on_acquired, &call, &call.op);
+    if (rc != RL_OK)
+        return rc;
+    AWAIT(&session->loop, call.times);
+    ts_equal(call.times, 1);
+    *ret_lock = call.lock;
+    return call.status;
+}
+
 static inline int session_extend(struct session *session, rl_lock *lock, int64_t ttl_ms)
 {
     struct call call = {0};

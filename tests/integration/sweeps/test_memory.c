@@ -12,6 +12,7 @@ struct run {
     int nodes;
     int fail_at;
     bool fail_on;
+    bool sharing; /* read locks and permits instead of the exclusive lock */
 };
 
 static const char *urls_of(const struct run *run)
@@ -69,6 +70,45 @@ static void release_during_extension(const struct run *run, struct session *sess
     ts_equal(end.times, 1);
 }
 
+static void count_holder(const rl_node_result *holder, void *count)
+{
+    ts_check(*holder->holder_id && *holder->holder_token, "a holder without an id or a token");
+    ++*(int *)count;
+}
+
+/* A reader and a permit hold one name together. On one server, a listing that succeeds has each of them. */
+static void share(const struct run *run, struct session *session)
+{
+    rl_lock *locks[2];
+    int held = 0, listed = 0, rc;
+    uint64_t cursor = 0;
+    rl_request request;
+
+    rl_request_init(&request);
+    request.name = "job";
+    request.name_len = 3;
+    request.ttl_ms = LONG;
+    for (int i = 0; i < 2; i++) {
+        request.shared = i == 0;
+        request.permits = i == 0 ? 0 : 2;
+        rc = session_acquire_with(session, &request, &locks[held]);
+        check_right(run, i == 0 ? "read lock" : "permit", rc);
+        ts_check((locks[held] != NULL) == (rc == RL_OK), "a handle with %s", rl_strstatus(rc));
+        held += rc == RL_OK;
+    }
+    if (!run->event) {
+        rc = rl_find_holders(session->client, 0, "job", 3, &cursor, count_holder, &listed, NULL);
+        check_right(run, "holders", rc);
+        ts_check(rc != RL_OK || run->nodes > 1 || listed >= held, "allocation %d: %d of %d holders", run->fail_at, listed, held);
+    }
+    while (held-- > 0) {
+        rc = session_extend(session, locks[held], LONG);
+        check_right(run, "extend", rc);
+        rc = session_release(session, locks[held]);
+        check_right(run, "release", rc);
+    }
+}
+
 /* With memory again, everything works as before. */
 static void use_again(const struct run *run, struct session *session)
 {
@@ -93,8 +133,8 @@ static bool run_once(const struct run *run)
     check_right(run, "new", rc);
     ts_check(rc != RL_E_NO_QUORUM, "new: %s", rl_strstatus(rc));
     if (rc == RL_OK)
-        use(run, &session);
-    if (rc == RL_OK && run->event)
+        (run->sharing ? share : use)(run, &session);
+    if (rc == RL_OK && run->event && !run->sharing)
         release_during_extension(run, &session);
     bool failed = heap.failures > 0;
     heap.fail_at = 0;
@@ -109,17 +149,21 @@ static bool run_once(const struct run *run)
     return failed;
 }
 
-static void sweep(bool event, int nodes, bool fail_on)
+static void sweep_run(struct run run)
 {
-    struct run run = {event, nodes, 0, fail_on};
     run_once(&run); /* without a failure; what libevent keeps for good is there after it */
     int allocations = heap.allocations;
     ts_time_limit(100);
     for (run.fail_at = 1; run_once(&run); run.fail_at++)
         ;
-    printf("%s, N = %d, %s: %d allocations without a failure, %d swept\n", event ? "event" : "blocking", nodes,
-           fail_on ? "all from the n-th on" : "the n-th alone", allocations, run.fail_at - 1);
+    printf("%s, N = %d, %s: %d allocations without a failure, %d swept\n", run.event ? "event" : "blocking", run.nodes,
+           run.fail_on ? "all from the n-th on" : "the n-th alone", allocations, run.fail_at - 1);
     ts_check(run.fail_at > allocations / 2, "only %d of %d", run.fail_at, allocations);
+}
+
+static void sweep(bool event, int nodes, bool fail_on)
+{
+    sweep_run((struct run){.event = event, .nodes = nodes, .fail_on = fail_on});
 }
 
 static void blocking_one_fails(void **state)
@@ -150,14 +194,21 @@ static void event_all_fail(void **state)
     sweep(true, 3, true);
 }
 
+/* On several servers only one allocation fails: with no memory left to give a reservation back, it stays for reserve_ms. */
+static void readers_and_permits(void **state)
+{
+    (void)state;
+    sweep_run((struct run){.nodes = 1, .fail_on = true, .sharing = true});
+    sweep_run((struct run){.nodes = 3, .sharing = true});
+    sweep_run((struct run){.event = true, .nodes = 3, .sharing = true});
+}
+
 int main(void)
 {
     heap_watch_libevent();
     const struct CMUnitTest tests[] = {
-        REAL_TEST(blocking_one_fails),
-        REAL_TEST(blocking_all_fail),
-        REAL_TEST(event_one_fails),
-        REAL_TEST(event_all_fail),
+        REAL_TEST(blocking_one_fails), REAL_TEST(blocking_all_fail),   REAL_TEST(event_one_fails),
+        REAL_TEST(event_all_fail),     REAL_TEST(readers_and_permits),
     };
     return REAL_RUN("sweeps-memory", tests);
 }
