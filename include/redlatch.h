@@ -132,7 +132,7 @@ enum rl_trust {
 /* Where a connect callback is to connect. It lives until the callback returns. Since 0.3. */
 typedef struct rl_endpoint {
     size_t size;        /* growth rule as above, but written by the library */
-    size_t node;        /* the URL's place in the list, from 0 */
+    size_t node;        /* the URL's index in the list, from 0 */
     const char *host;   /* a name or an address, without brackets; NULL for a unix socket */
     const char *path;   /* of the unix socket, or NULL */
     int64_t timeout_ms; /* node_timeout_ms; a descriptor that comes later is closed */
@@ -140,8 +140,8 @@ typedef struct rl_endpoint {
     uint32_t sentinel;  /* 1 = this is a Sentinel: send it neither the data servers' password nor SELECT */
 } rl_endpoint;
 
-/* Opens a connection in the library's place, for every connect and reconnect of either API. redlatch_hiredis.h turns a hiredis context
- * into its result. It must connect to exactly that endpoint. It runs on a thread of its own with signals blocked, so it may block; it must
+/* Opens a connection for the library, for every connect and reconnect of either API. redlatch_hiredis.h turns a hiredis context
+ * into a return value. The callback must connect to exactly `to`. It runs on a thread of its own with signals blocked, so it may block; it must
  * be thread-safe, and must not call the library. A server has at most one call running: while that hangs, the server counts as down.
  *
  * The library owns the descriptor. It sets close-on-exec, non-blocking mode and TCP_NODELAY, and keep-alive and path_timeout_ms unless
@@ -197,7 +197,7 @@ typedef struct rl_options {
     const char *
         groups; /* NULL; kinds of locks that are to be counted apart (redlatch_stats.h): "orders,mail"; at most 16 names of letters,
                            digits, '-', '_' and '.', up to 32 each. Copied. Since 0.2 */
-    void *connect_data;     /* handed to the next two. Since 0.3 */
+    void *connect_data;     /* passed to connect and connect_free. Since 0.3 */
     rl_connect_cb *connect; /* NULL: the library looks up names and connects. Since 0.3 */
     /* NULL, or called once, when the client is freed and no connect callback is running. Freeing a client does not wait for a callback, so
      * this may run later, on the callback's thread. It must not call the library. Not called if making the client failed. Since 0.3. */
@@ -239,8 +239,8 @@ typedef void rl_event_cb(rl_lock *lock, const rl_event *event, void *event_data)
 /* One acquisition in full. Fill it with rl_request_init, then set name, name_len and ttl_ms. */
 typedef struct rl_request {
     size_t size;
-    const void *name;   /* any bytes. Names that begin with "redlatch-" are reserved, and with an empty prefix also {x}:fence and
-                           the like (redlatch(7), KEYS). Borrowed for the call */
+    const void *name;   /* any bytes. The library's own "redlatch-..." names are reserved, and with an empty prefix also {x}:fence
+                           and the like (redlatch(7), KEYS). Borrowed for the call */
     size_t name_len;    /* 1 .. RL_MAX_NAME */
     int64_t ttl_ms;     /* RL_MIN_TTL_MS .. RL_MAX_TTL_MS; if the holder dies, the lock is free after this time */
     int64_t wait_ms;    /* 0 = one attempt (default), RL_FOREVER, or how long to try */
@@ -276,7 +276,7 @@ typedef struct rl_request {
     /* The mode; with both 0 (default) the lock is exclusive. Both set, or out of range, is RL_FAULT_PERMITS. See "Read locks and
      * semaphores" below. Since 0.3. */
     uint32_t shared;  /* 1 = a read lock */
-    uint32_t permits; /* 1 .. RL_MAX_PERMITS = one permit of a semaphore that has so many */
+    uint32_t permits; /* 1 .. RL_MAX_PERMITS = take one of this many permits */
 } rl_request;
 
 /* Writes the defaults into exactly `size` bytes at the pointer (a size of 0, or a NULL pointer, writes nothing). Call the macros:
@@ -559,7 +559,7 @@ RL_API void rl_cancel_free(rl_cancel *cancel);
  *
  * With a Sentinel or Cluster URL it first waits up to node_timeout_ms + 100 ms for all Sentinels or primaries to answer a poll. Each shard
  *     of a cluster then gets a probe of its own, one after the other, which adds to the time below. The URL's result and findings are those
- *     of its worst shard, which their `server` names. The rate of the clock is followed on one shard only.
+ *     of its worst shard, which their `server` names. The clock's rate is checked on one shard only.
  *
  * The report also has findings (rl_report_finding) about settings that put locks at risk, the policy of eviction first. For these the servers
  *     are asked INFO, CONFIG GET and TIME; where those are refused, a finding says so.
@@ -590,7 +590,7 @@ RL_API RL_CHECK int rl_client_vouch(rl_client *client, rl_report *report);
  * rl_acquire_with: name ends at its NUL. See there for everything else. */
 RL_API RL_CHECK int rl_acquire(rl_client *client, const char *name, int64_t ttl_ms, int64_t wait_ms, rl_lock **ret_lock);
 
-/* Takes the lock `name` as rl_acquire does, and renews it until it is released or lost. ttl_ms is how long a crash keeps it closed:
+/* Takes the lock `name` as rl_acquire does, and renews it until it is released or lost. If the holder crashes, it is free after ttl_ms:
  *     if (rl_acquire_renewed(client, "import", 15000, 2000, &lock) != RL_OK)
  *         return fprintf(stderr, "%s\n", rl_last_error());
  *     while (rl_lock_remaining_ms(lock) > 1000 && work_one_step())
@@ -721,7 +721,7 @@ RL_API int64_t rl_lock_remaining_ms(const rl_lock *lock);
  * Since 0.1. */
 RL_API int64_t rl_lock_fence(const rl_lock *lock);
 
-/* The value of the key on the servers: 32 lower-case hex digits, then ":" and the label if there is one. A read lock has "/r" behind the
+/* The value of the key on the servers: 32 lower-case hex digits, then ":" and the label if there is one. A read lock has "/r" after the
  * digits, and a permit "/" and its number; the key then lists it among other holders. At most 102 bytes. Belongs to the handle.
  * NULL for NULL. Whoever knows it can extend and release the lock: treat it like a password. Since 0.1. */
 RL_API const char *rl_lock_token(const rl_lock *lock);
@@ -732,7 +732,7 @@ RL_API const void *rl_lock_name(const rl_lock *lock, size_t *ret_len);
 
 /* ---- Read locks and semaphores ---------------------------------------------------------------------------------------------------
  * rl_request.shared asks for a read lock, which excludes only the exclusive lock of that name (the writer). rl_request.permits asks for one
- * of so many numbered permits, each of which excludes the writer and other holders of the same number. Readers and permits do not exclude
+ * of that many numbered permits, each of which excludes the writer and other holders of the same number. Readers and permits do not exclude
  * each other. No limit is stored on the servers, so if clients differ, the largest applies. A name has at most RL_MAX_PERMITS holders.
  *
  * The handle is an rl_lock like any other, with its own lease, renewal, events and fencing token. Waiters are served in order of arrival,
@@ -834,7 +834,7 @@ typedef void rl_found_cb(const void *name, size_t name_len, void *user_data);
 /* Finds locks on one node, a part of them with each call: a node looks through about 1,000 of its keys (by SCAN, never KEYS), in two round trips.
  * Call it until *cursor is 0 again. A lock that is held all the while is found, perhaps more than once. To find all that any quorum holds,
  * ask all nodes; rl_inspect then says who holds one. A cluster is walked shard by shard; if its shards or slots change meanwhile, a lock
- * may be missed. RL_E_UNSUPPORTED there: a shard's own cursor needs more than 56 bits.
+ * may be missed. The result is RL_E_UNSUPPORTED if a shard's own cursor needs more than 56 bits.
  *
  * node: from 0, in the order of the URLs. pattern: for names, as in Redis: "*" finds all, "invoice-*" some; at most RL_MAX_NAME bytes.
  * cursor: *cursor is 0 at the beginning; RL_OK sets it to where the next call goes on, other results leave it. found: called before this
@@ -921,7 +921,7 @@ typedef struct rl_node_result {
     /* With RL_NODE_GRACE, and after rl_inspect and rl_client_check: for how long the node's grace period has run; 0 = it has none. A lock
      * waits for its ttl (or max_ttl_ms) minus this. It stays 1 until an acquisition or a check starts the grace period. Since 0.3. */
     int64_t grace_elapsed_ms;
-    /* Where readers or permits hold the name, the holder_ fields describe one of them: the one in the way, or else the one whose lease ends
+    /* Where readers or permits hold the name, the holder_ fields describe one of them: the one that blocks the request, or else the one whose lease ends
      * last. rl_find_holders lists all. Since 0.3. */
     uint32_t holders;   /* how many hold it; 1 for an exclusive holder; 0 if holder_id is "" */
     int32_t permit;     /* of that holder; -1 if it has none */
@@ -934,9 +934,9 @@ typedef struct rl_node_result {
 /* Called by rl_find_holders for each holder; the result and its strings live until it returns. */
 typedef void rl_holder_cb(const rl_node_result *holder, void *user_data);
 
-/* Lists who holds a name on one node: its readers and permits, or its exclusive holder. One round trip gives a part of them, in the order of
- * their ids: call it until *cursor is 0 again. One that holds all the while is found exactly once. It changes nothing. A holder that fewer
- * than a quorum of nodes have does not hold the name.
+/* Lists who holds a name on one node: its readers and permits, or its exclusive holder. Each call changes nothing and returns one page,
+ * ordered by id: repeat it until *cursor is 0 again. A holder that stays throughout is listed exactly once. One that is listed by fewer
+ * than a quorum of nodes does not hold the name.
  *
  * node: from 0, in the order of the URLs. name, name_len: as in rl_request. cursor: *cursor is 0 at the beginning; RL_OK sets it to where the
  *     next call goes on, other results leave it. found: called before this returns, in this thread, with node, holders, permit, shared and the
@@ -1015,7 +1015,7 @@ enum rl_finding_code {
     RL_FINDING_SOURCES_DISAGREE = 29,   /* they name different primaries */
     RL_FINDING_SLOTS_MIGRATING = 30,    /* locks in these slots may be refused */
     RL_FINDING_SLOTS_UNSERVED = 31,     /* no majority names a primary for them */
-    RL_FINDING_TRUST_ALL = 32           /* a failover starts no grace period */
+    RL_FINDING_TRUST_ALL = 32           /* trust is all, so a failover starts no grace period */
 };
 typedef struct rl_finding {
     size_t size;        /* as in rl_node_result */

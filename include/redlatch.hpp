@@ -116,7 +116,7 @@ struct Request : rl_request {
     }
 };
 
-/* An election in full. The name is borrowed: it must live until Client::election. Since 0.3. */
+/* All settings of an election. The name is borrowed: it must live until Client::election. Since 0.3. */
 struct ElectionOptions : rl_election_options {
     explicit ElectionOptions(std::string_view what) noexcept
     {
@@ -166,7 +166,7 @@ class Report
         return result;
     }
     ms free_in() const noexcept { return ms(rl_report_free_in_ms(get())); }
-    /* All of it as one line for a log: see rl_report_format. Since 0.3. */
+    /* The whole report as one line for a log: see rl_report_format. Since 0.3. */
     std::string text() const
     {
         std::string line(static_cast<std::size_t>(rl_report_format(get(), nullptr, 0)), '\0');
@@ -232,7 +232,7 @@ class Lock
     std::unique_ptr<rl_lock, End> lock_;
 };
 
-/* A place in an election: see redlatch_election.h. The destructor does not release a leader's lock, since the work may still be running:
+/* A candidate or observer of an election: see redlatch_election.h. The destructor does not release a leader's lock, since the work may still be running:
  * let run() return, or call stopped(). Since 0.3. */
 class Election
 {
@@ -243,7 +243,7 @@ class Election
     rl_election *get() const noexcept { return election_.get(); }
 
     /* Calls `int work(std::int64_t term)` whenever this process leads; its result is that of an rl_lead_cb. If it throws, the lock is
-     * given back and the exception leaves run(). */
+     * released and run() rethrows. */
     template <class Work> Result<> run(Work &&work)
     {
         Call<std::remove_reference_t<Work>> call{work, nullptr};
@@ -366,7 +366,7 @@ class Client
         int status = rl_acquire_with(get(), &request, Report::of(report), &lock);
         return {status, Lock(lock)};
     }
-    /* Renewed until it ends or is lost: see Lock::remaining, wait_lost and lost_fd. Since 0.3. */
+    /* Renewed until it is released or lost: see Lock::remaining, wait_lost and lost_fd. Since 0.3. */
     Result<Lock> acquire_renewed(std::string_view name, ms ttl, ms wait = ms(0), Report *report = nullptr) noexcept
     {
         Request request(name, ttl, wait);

@@ -5,11 +5,11 @@
  * rl_async_new in redlatch_event.h.
  *
  * Make all these calls on the thread that runs the loop, except rl_lock_remaining_ms and rl_lock_touch. No call blocks: the library looks
- * up host names on its own thread. Any number of operations may run at once. Each node has one connection, which is written to once per
+ * up host names on its own thread. Any number of operations may run at once. Each connection is written to once per
  * turn of the loop.
  *
  * Each call that returned RL_OK has its callback called exactly once, on the loop's thread, and never from inside a call of the library
- * (except rl_async_process and rl_async_free). A callback may start, cancel and free anything, also the rl_async. After any other result no
+ * (except rl_async_process and rl_async_free). A callback may start, cancel and free anything, even the rl_async. After any other result no
  * callback comes. The report lives until the callback returns. A callback must return: no longjmp or exception may leave it.
  *
  * The rules of redlatch.h about names, units, growth, fork() and ownership hold here as well. Handles are of the same type:
@@ -62,11 +62,11 @@ RL_API RL_CHECK int rl_async_fd(const rl_async *async);
  * or called from one of this client's callbacks); RL_E_FORKED. Since 0.3. */
 RL_API int rl_async_process(rl_async *async);
 
-/* Another user and password, of all nodes or of one: see rl_client_set_credentials. RL_E_CLOSED: the client is being freed. Since 0.2. */
+/* Changes the user and password of all nodes, or of one: see rl_client_set_credentials. RL_E_CLOSED: the client is being freed. Since 0.2. */
 RL_API RL_CHECK int rl_async_set_credentials(rl_async *async, const char *user, const char *password);
 RL_API RL_CHECK int rl_async_set_node_credentials(rl_async *async, size_t node, const char *user, const char *password);
 
-/* Certificates and keys anew: see rl_client_reload_tls. Since 0.2. */
+/* Reloads certificates and keys: see rl_client_reload_tls. Since 0.2. */
 RL_API RL_CHECK int rl_async_reload_tls(rl_async *async, const rl_tls *tls);
 
 /* Frees a client. Running operations end with RL_CANCELED, a release among them; their callbacks are called before this returns or, when it
@@ -90,7 +90,7 @@ RL_API RL_CHECK int rl_async_acquire(rl_async *async, const rl_request *request,
 RL_API RL_CHECK int rl_async_acquire_all(rl_async *async, const char *const names[], const size_t *lengths, size_t count,
                                          const rl_request *request, rl_acquire_cb *cb, void *user_data, rl_op **ret_op);
 
-/* Extends: see rl_extend. One operation a lock at a time: RL_E_INVALID while another extend of this lock runs.
+/* Extends: see rl_extend. One operation per lock at a time: RL_E_INVALID while another extend of this lock runs.
  *
  * Returns RL_OK (the callback will come), RL_LOST (the lease is over: no I/O, no callback), RL_E_INVALID, RL_E_NO_MEMORY, RL_E_CLOSED,
  * RL_E_FORKED. The callback's status is one of rl_extend's or RL_CANCELED (rl_op_cancel, or the lock was released meanwhile; the
@@ -130,10 +130,10 @@ RL_API RL_CHECK int rl_async_log_read(rl_async *async, rl_log_record *ret_record
 RL_API RL_CHECK int rl_async_log_fd(rl_async *async);
 
 /* Leader election on the loop: see redlatch_election.h. The same calls but rl_election_run, _next and _fd work on it, and each event comes to the
- * callback. Only rl_election_check, _remaining_ms, _term, _role and _touch may be called by other threads. This process stands from the next
- * turn of the loop on. */
+ * callback. Only rl_election_check, _remaining_ms, _term, _role and _touch may be called by other threads. The campaign starts with the next
+ * turn of the loop. */
 
-/* event: lives until the callback returns. The callback may call everything, also rl_election_free. */
+/* event: lives until the callback returns. The callback may make any call, including rl_election_free. */
 typedef void rl_election_cb(rl_election *election, const rl_election_event *event, void *user_data);
 
 /* Makes an election; options as for rl_election_new. End it with rl_election_free; rl_async_free ends its callbacks, too.

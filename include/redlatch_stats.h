@@ -90,14 +90,14 @@ typedef struct rl_stats_node_values {
     uint64_t put_back;    /* locks of this client that it had lost, and was given again */
     uint64_t clock_steps; /* how often its clock was found to be put forward or back ... */
     uint64_t stepped_ns;  /* ... and by how much, in all */
-    /* Only for a Sentinel or Cluster URL, since 0.3. Its `node` is the lowest of its hosts, with "/service" behind a Sentinel. The
-     * numbers above are the sums over its servers, and it is `up` while a primary is connected and none is known to be out of reach. */
+    /* Only for a Sentinel or Cluster URL, since 0.3. Its `node` is the first of its hosts in sort order, plus "/service" for Sentinel. The
+     * numbers above are the sums over its servers, and it is `up` while a primary is connected and none is known to be unreachable. */
     uint64_t polls;           /* of the Sentinels, or of the cluster's primaries */
     uint64_t polls_failed;    /* those that ended without a majority for any slot */
     uint64_t resent;          /* requests sent again after a redirect or a change of primary */
     uint64_t primary_changes; /* how often a primary was replaced */
-    uint64_t shards;          /* primaries on which locks can lie; 0 before the first call */
-    uint64_t shards_in_grace; /* those whose grace period would refuse the lock that this client last asked of them */
+    uint64_t shards;          /* primaries that can hold locks; 0 before the first call */
+    uint64_t shards_in_grace; /* those whose grace period would refuse this client's latest request to them */
 } rl_stats_node_values;
 
 /* One of the groups that the options name. Locks of all groups are counted in rl_stats_values, too. */

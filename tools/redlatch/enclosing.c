@@ -31,7 +31,7 @@ bool enclosing_exists(void)
     return *entries() != '\0';
 }
 
-/* Version 0.2 cuts a long variable short, so a fencing token counts only if the colon behind it is there. */
+/* Version 0.2 truncates a long variable, so a fencing token counts only if a colon follows it. */
 static struct enclosing read_numbers(const char *text)
 {
     char *end;

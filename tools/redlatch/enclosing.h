@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* enclosing.h - tells a nested `redlatch run` which locks the runs around it hold.
+/* enclosing.h - tells a nested `redlatch run` which locks the enclosing runs hold.
  *
  * REDLATCH_HELD has an entry "<digits>:<fencing token>:<ttl in ms>" for each, separated by spaces. The digits are the first eight of
  * the token, so the rest stays hard to guess. Version 0.2 writes and searches for the digits alone. */
@@ -15,16 +15,16 @@ struct enclosing {
 /* Adds a lock to the environment. Returns false if out of memory. */
 bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms);
 
-/* Is there any run around this process? */
+/* Was this process started under a `redlatch run`? */
 bool enclosing_exists(void);
 
-/* Is this holder one of them? ret may be NULL. */
+/* Is this holder an enclosing run? ret may be NULL. */
 bool enclosing_is(const struct holder *holder, struct enclosing *ret);
 
-/* Returns the first of them among `count` holders, or NULL. */
+/* Returns the first enclosing run among `count` holders, or NULL. */
 const struct holder *enclosing_among(const struct holder *holders, size_t count);
 
-/* Does its lock protect a command that asks for this mode? A permit is never re-entered, since its number is for one user. */
+/* Does the holder's lock satisfy the request? A permit is never re-entered, since its number must have one user. */
 bool enclosing_covers(const struct holder *holder, const rl_request *request);
 
 #endif

@@ -110,7 +110,7 @@ static void note(const rl_node_result *node, void *user_data)
         holder->left_ms = node->holder_left_ms;
 }
 
-/* A page has dozens of holders, so the limit only ends a list that a faulty server makes endless. */
+/* A page has dozens of holders, so only a faulty server can reach the limit on pages. */
 static void list_server(rl_client *client, size_t server, const char *name, size_t length, struct holders *holders)
 {
     enum { MOST_PAGES = RL_MAX_PERMITS / 8 };
@@ -133,7 +133,7 @@ static int compare(const void *a, const void *b)
     return first != second ? first - second : strcmp(one->id, other->id);
 }
 
-/* Moves those that a majority has to the front, sorts them and chooses the one to name. */
+/* Moves the holders that a majority has to the front, sorts them and chooses `main`. */
 static void arrange(struct holders *holders, size_t servers)
 {
     for (size_t i = 0; i < holders->count; i++) {

@@ -7,25 +7,25 @@
 
 #include <stdbool.h>
 
-/* Who holds a lock, as most of its servers say. */
+/* Who holds a lock, according to most of its servers. */
 struct holder {
-    char label[200], id[17], token[200]; /* "": nobody, or not told. The label is escaped, the token is not */
-    int64_t left_ms, fence;              /* of its servers the most; -1 = not known */
-    uint32_t servers, waiting;           /* so many know it; so many wait */
+    char label[200], id[17], token[200]; /* "" = none or unknown. The label is escaped, the token is not */
+    int64_t left_ms, fence;              /* the highest that a server reports; -1 = unknown */
+    uint32_t servers, waiting;           /* servers that have this holder; queued waiters */
     uint32_t others;                     /* further readers and permits of the name */
     enum mode { MODE_EXCLUSIVE, MODE_SHARED, MODE_PERMIT } mode;
     int permit;     /* with MODE_PERMIT */
-    bool forgotten; /* no majority knows of a holder, but servers may have forgotten one: for left_ms more */
+    bool forgotten; /* no majority has a holder, but a grace period runs for another left_ms */
 };
 
-/* Reads it from the report of rl_inspect. */
+/* Reads the holder from the report of rl_inspect. */
 void holder_read(const rl_report *report, struct holder *ret);
 
 /* "held by web-3:812 (8.4 s left)". Returns text. */
 const char *holder_words(const struct holder *holder, char *text, size_t size);
 
 struct holders {
-    struct holder main; /* the one to name: of several that a majority has, the one whose lease ends last */
+    struct holder main; /* for messages: of those that a majority has, the one whose lease ends last */
     struct holder *at;  /* permits by number, then readers; those that a majority has come first */
     size_t count, held; /* all, and those that a majority has */
     int error;          /* RL_OK, or why some may be missing */

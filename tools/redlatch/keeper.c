@@ -60,12 +60,21 @@ static void end_tree(struct keeper *k, const char *why)
     tree_signal(SIGCONT, k->ended ? 0 : k->child); /* a stopped one could not act on it */
 }
 
+/* One nanosecond is added because a time of 0 would disarm the timer. */
+static struct itimerspec once_at(int64_t at)
+{
+    struct itimerspec timer = {.it_value = timespec_of_ms(at)};
+
+    timer.it_value.tv_nsec++;
+    return timer;
+}
+
 /* The kernel continues a stopped process for the SIGCONT of a timer, too. So the deadline holds even if the front is stopped as well. */
 static void resume_at(const struct keeper *k, int64_t at)
 {
-    timer_settime(
-        k->resume, TIMER_ABSTIME,
-        &(struct itimerspec){.it_value = {.tv_sec = timespec_of_ms(at).tv_sec, .tv_nsec = timespec_of_ms(at).tv_nsec + 1}}, NULL);
+    struct itimerspec timer = once_at(at);
+
+    timer_settime(k->resume, TIMER_ABSTIME, &timer, NULL);
 }
 
 /* Does what the lease demands now. Returns when to look again. */
@@ -152,15 +161,12 @@ static bool is_over(const struct keeper *k)
 static void keep(struct keeper *k)
 {
     while (!is_over(k)) {
-        int64_t at = guard(k);
+        struct itimerspec timer = once_at(guard(k));
         struct pollfd fds[] = {
             {k->front, POLLIN, 0}, {k->children, POLLIN, 0}, {k->timer, POLLIN, 0}, {k->late ? -1 : k->lost, POLLIN, 0}};
 
         /* by CLOCK_BOOTTIME, which goes on while the machine sleeps, like the lease */
-        timerfd_settime(
-            k->timer, TFD_TIMER_ABSTIME,
-            &(struct itimerspec){.it_value = {.tv_sec = timespec_of_ms(at).tv_sec, .tv_nsec = timespec_of_ms(at).tv_nsec + 1}},
-            NULL);
+        timerfd_settime(k->timer, TFD_TIMER_ABSTIME, &timer, NULL);
         if (poll(fds, sizeof fds / sizeof *fds, -1) < 0)
             continue;
         if (fds[0].revents)

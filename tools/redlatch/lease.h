@@ -20,7 +20,7 @@ struct lease {
 /* Waits for it. Returns true, or false with *ret_end: how to end. */
 bool lease_take(const struct run *run, struct lease *ret_lease, struct end_message *ret_end);
 
-/* What the command is told. */
+/* The values for the command's environment. */
 struct grant lease_grant(const struct run *run, const struct lease *lease);
 
 /* So long the command may run. */
