@@ -57,7 +57,8 @@ enum rl_election_event_kind {
     RL_ELECTION_VACANT = 9,      /* nobody leads */
     RL_ELECTION_UNKNOWN = 10,    /* it cannot be told who leads: status */
     RL_ELECTION_PROCLAIMED = 11, /* a quorum of servers has the value of rl_election_proclaim */
-    RL_ELECTION_FAILED = 13      /* the servers refuse us (status: RL_E_AUTH, RL_E_UNSUPPORTED): this process stands no more */
+    RL_ELECTION_FAILED = 13 /* the servers refuse us (status: RL_E_AUTH, RL_E_UNSUPPORTED): this process stands no more. The latter
+                                    includes a plain URL that meets a Sentinel or MOVED. Since 0.3, rl_last_error has the cause */
 };
 
 enum rl_stop_reason {

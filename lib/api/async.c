@@ -152,8 +152,10 @@ static void run_elections(rl_async *async)
 {
     rl_election_event event;
 
-    for (rl_election *e; !async->freeing && (e = rli_elections_take(&async->base.elections, &event, rli_now()));)
+    for (rl_election *e; !async->freeing && (e = rli_elections_take(&async->base.elections, &event, rli_now()));) {
+        rli_explain_event(e, &event);
         e->callback(e, &event, e->user_data);
+    }
 }
 
 RLI_COLD static void end(rl_async *async);

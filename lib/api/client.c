@@ -488,6 +488,19 @@ void rli_fill_report(rl_report *report, const struct rli_op *op, const struct rl
     rli_report_set_free_in(report, rli_op_free_in(op, now));
 }
 
+void rli_explain_event(const rl_election *election, const rl_election_event *event)
+{
+    rl_report *report = NULL;
+
+    if (event->kind != RL_ELECTION_FAILED)
+        return;
+    if (rl_report_new(&report) == RL_OK)
+        rli_fill_nodes(report, rli_client_of_op(election->refusal), election->refusal->results);
+    rli_cause_report(report);
+    rl_report_free(report);
+    (void)rli_conclude(event->status);
+}
+
 /* ---- Handles ----------------------------------------------------------------------------------------------------------------- */
 
 /* Sets the request's mode and label from a token. Returns how much of the token comes before the label; 0 if it is malformed. */

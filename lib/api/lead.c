@@ -52,8 +52,10 @@ static int await(rl_election *election, rli_instant until, rl_election_event *re
         struct rli_waiter waiter = {0};
         rli_election_wake(election);
         rli_elections_tick(election->elections, now);
-        if (rli_election_take(election, ret, now))
+        if (rli_election_take(election, ret, now)) {
+            rli_explain_event(election, ret);
             return RL_OK;
+        }
         if (is_over(election))
             return RL_CANCELED;
         if (now >= until)

@@ -79,9 +79,26 @@ static bool has_ended(const struct rli_op *op)
     return op && op->finished;
 }
 
-/* The servers refuse the election: it stands no more. */
-static void fail_election(rl_election *e, int status)
+static void forget_refusal(rl_election *e)
 {
+    if (e->refusal)
+        rli_op_free(e->refusal);
+    e->refusal = NULL;
+}
+
+/* Why no later attempt can do better than the one with this status and ballot, or 0. */
+static int refusal_in(const rl_election *e, int status, const struct rli_ballot *ballot)
+{
+    if (status == RL_E_NO_QUORUM && rli_count(ballot->misrouted) > e->terms.nodes - e->terms.quorum)
+        return RL_E_UNSUPPORTED; /* a plain URL of a Sentinel, or of another shard */
+    return status == RL_E_AUTH || status == RL_E_UNSUPPORTED ? status : 0;
+}
+
+/* The servers refuse the election: it stands no more. Keeps the operation, whose results say why. */
+static void fail_election(rl_election *e, int status, struct rli_op *op)
+{
+    forget_refusal(e);
+    e->refusal = op;
     e->failed = status;
     e->told_failed = false;
 }
@@ -97,7 +114,8 @@ static struct rli_op *start_query(rl_election *e, const rl_lock *lock, enum rli_
     if (view)
         rli_view_attach(view, &op->machine.query);
     op->whole_script = e->releases;
-    op->repairs = e->campaigns; /* a candidate that only asks would wait for a grace period that nobody starts */
+    op->with_text = kind == RLI_LEADER; /* for fail_election */
+    op->repairs = e->campaigns;         /* a candidate that only asks would wait for a grace period that nobody starts */
     start_op(e, op, now);
     return op;
 }
@@ -310,9 +328,18 @@ static bool is_new(const struct rli_herald *h)
 static void looked(rl_election *e, rli_instant now)
 {
     struct rli_herald *h = &e->herald;
+    int refusal = refusal_in(e, h->asking->status, &h->asking->machine.query.ballot);
+    bool has_won = e->lock && e->term.told == RLI_TERM_WON;
 
+    if (refusal && herald_waits(e) && !e->standing &&
+        !has_won) { /* it stands only after a look, so no attempt would find that out */
+        h->status = h->asking->status;
+        fail_election(e, refusal, h->asking);
+        h->asking = NULL;
+        return;
+    }
     h->status = finish_query(&h->asking);
-    if (e->lock && e->term.told == RLI_TERM_WON) {
+    if (has_won) {
         herald_recall(e, now);
         return;
     }
@@ -320,10 +347,6 @@ static void looked(rl_election *e, rli_instant now)
         return;
     if (h->status == RL_OK || h->status == RL_BUSY)
         is_seen(&e->tenures, h->status == RL_OK ? h->view.leader : 0, now);
-    if ((h->status == RL_E_AUTH || h->status == RL_E_UNSUPPORTED) && herald_waits(e) && !e->standing) {
-        fail_election(e, h->status); /* it stands only after a look, so no attempt would find that out */
-        return;
-    }
     plan(e, now);
     h->news = !e->runs && is_new(h);
 }
@@ -456,6 +479,7 @@ void rli_election_end(rl_election *e, rli_instant now)
     end_op(&e->leaving, now);
     end_op(&e->herald.saying, now);
     end_op(&e->herald.asking, now);
+    forget_refusal(e);
     if (e->lock && e->term.told == RLI_TERM_WON)
         forfeit(e, now);
     *e->link = e->next;
@@ -643,6 +667,7 @@ static void stand(rl_election *e, rli_instant now)
     herald_wait(e, now);
     e->followed = 0;
     e->standing->machine.acquire.terms = &e->terms;
+    e->standing->with_text = true; /* for fail_election */
     start_op(e, e->standing, now);
 }
 
@@ -658,8 +683,13 @@ static void decided(rl_election *e, rli_instant now)
 {
     struct rli_op *op = e->standing;
     int status = rli_op_hand_over(op, !e->campaigns || e->withdrawn, now);
+    int refusal = refusal_in(e, status, &op->machine.acquire.ballot);
 
     e->standing = NULL;
+    if (refusal) {
+        fail_election(e, refusal, op);
+        return;
+    }
     if (status == RL_OK) {
         if (e->lock) /* counts its loss, if its timer has not come yet */
             rli_keep_look(&e->engine->keep, e->lock, now);
@@ -671,8 +701,6 @@ static void decided(rl_election *e, rli_instant now)
         e->term.number = rl_lock_fence(e->lock);
         e->herald.recalling = false;
         herald_recall(e, now);
-    } else if (status == RL_E_AUTH || status == RL_E_UNSUPPORTED) {
-        fail_election(e, status);
     } else if (status != RL_CANCELED) { /* somebody was faster, or it cannot be had */
         rest(e, now);
         e->tries_at = RLI_NEVER;

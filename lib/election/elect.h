@@ -74,6 +74,7 @@ struct rl_election {
     bool withdrawn;                    /* by rl_client_stop */
     int failed;                        /* why it stands no more, and */
     bool told_failed;                  /* ... it was told so */
+    struct rli_op *refusal;            /* the finished operation that has shown it; or NULL */
     int freed;                         /* the status of the last release */
     rli_instant rests_until;           /* before that it does not stand */
     rli_span handicap;                 /* others go first for so long */

@@ -91,8 +91,11 @@ static int observe(const struct options *options, rl_client *client, const char 
             print(options, "unknown", NULL, rl_strstatus(event.status));
         else if (event.kind == RL_ELECTION_FAILED)
             rc = event.status;
-        if (event.kind == RL_ELECTION_UNKNOWN && find_cause(client, name, report))
+        if (event.kind == RL_ELECTION_UNKNOWN && find_cause(client, name, report)) {
+            if (cause_is_permanent(report))
+                return say_failure(name, event.status, report);
             say_retrying(name, event.status, report);
+        }
         if (rc || ferror(stdout))
             break;
     }

@@ -53,7 +53,8 @@ static int campaign(const struct run *run, struct lease *lease, rl_report *repor
         } else if (event.status == RL_E_AUTH && rotation_happened()) {
             rl_election_campaign(lease->election, 1);
         } else {
-            return say_failure(run->name, event.status, find_cause(run, lease->client, report, &permanent) < 0 ? report : NULL);
+            rc = find_cause(run, lease->client, report, &permanent);
+            return say_failure(run->name, permanent ? rc : event.status, rc < 0 ? report : NULL);
         }
     }
 }

@@ -8,6 +8,7 @@
 #include "hostile.h"
 #include "net.h"
 
+#include "redlatch_election.h"
 #include "redlatch_log.h"
 #include "redlatch_stats.h"
 
@@ -347,6 +348,31 @@ static void check_find_walks_all_shards(const ts_deployment *d)
 
 /* ---- Plain URLs ---- */
 
+/* Both a candidate in the lock's queue and one with a handicap, which only looks. */
+static void check_election_fails(const char *url, const char *name, const char *advice)
+{
+    for (int handicap_ms = 0; handicap_ms < 2; handicap_ms++) {
+        rl_client *client = client_for(url);
+        rl_election_event event = {.size = sizeof event};
+        rl_election_options options;
+        rl_election *election;
+
+        rl_election_options_init(&options);
+        options.name = name;
+        options.name_len = strlen(name);
+        options.lease_ms = 10L * LEASE;
+        options.handicap_ms = handicap_ms;
+        ts_equal(rl_election_new(client, &options, &election), RL_OK);
+        ts_equal(rl_release(NULL), RL_E_INVALID); /* replaces the last error */
+        while (event.kind != RL_ELECTION_FAILED)
+            ts_equal(rl_election_next(election, SOON, &event), RL_OK);
+        ts_equal(event.status, RL_E_UNSUPPORTED);
+        contains(rl_last_error(), advice);
+        rl_election_free(election);
+        rl_client_free(client);
+    }
+}
+
 /* A call that waited would outlast the test's time limit. */
 static void check_plain_url_to_a_cluster(const ts_deployment *d)
 {
@@ -372,6 +398,7 @@ static void check_plain_url_to_a_cluster(const ts_deployment *d)
     contains(output, advice);
     ends_with(69, "elect", "--urls", first->url, foreign, "--", "true");
     contains(output, advice);
+    check_election_fails(first->url, foreign, advice);
 }
 
 static void the_tool_and_plain_urls_on_a_cluster(void **state)
@@ -404,6 +431,9 @@ static void a_plain_url_to_a_sentinel(void **state)
     ends_with(69, "elect", "--urls", sentinel->url, "job", "--", "true");
     contains(output, advice);
     ends_with(69, "wait", "--urls", sentinel->url, "job");
+    contains(output, advice);
+    check_election_fails(sentinel->url, "job", advice);
+    ends_with(69, "elect", "--observe", "--urls", sentinel->url, "job");
     contains(output, advice);
 }
 
