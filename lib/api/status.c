@@ -83,7 +83,8 @@ const char *rl_strfault(int fault)
     static const char *const texts[] = {
         [RL_FAULT_NONE] = "no fault found",
         [RL_FAULT_URL_EMPTY] = "a URL is missing here: remove the extra separator, or check for an unset variable",
-        [RL_FAULT_URL_NO_SCHEME] = "no scheme: start with redis://, rediss:// or unix://",
+        [RL_FAULT_URL_NO_SCHEME] =
+            "no scheme: start with redis://, rediss:// or unix://; only Sentinel and Cluster URLs list several hosts",
         [RL_FAULT_URL_SCHEME] = "unknown scheme: use redis://, rediss://, unix://, redis+sentinel:// or redis+cluster://",
         [RL_FAULT_URL_TLS] = "this build has no TLS",
         [RL_FAULT_URL_COUNT] = "more than 32 URLs",
@@ -165,7 +166,8 @@ const char *rl_strfault(int fault)
         [RL_FAULT_PERMITS] = "shared must be 0 or 1 and permits from 0 to 1024, and only one of them may be set",
         [RL_FAULT_NAMES_SHARED] = "a lock on several names is always exclusive: shared and permits must be 0",
         [RL_FAULT_READ_LOCK] = "a read lock cannot make fenced writes: take the exclusive lock or a permit",
-        [RL_FAULT_URL_HOSTS] = "a Sentinel or Cluster URL has at most 16 hosts, and user:password@ only before the first",
+        [RL_FAULT_URL_HOSTS] =
+            "a Sentinel or Cluster URL has at most 16 hosts, separated by commas, and user:password@ only before the first",
         [RL_FAULT_URL_PROXY] = "proxy cannot be combined with a Sentinel or Cluster URL: reach a proxy with redis://",
         [RL_FAULT_CLUSTER_DB] = "a cluster has only database 0: remove the database from this URL",
         [RL_FAULT_CLUSTER_PREFIX] = "on a cluster, a prefix with a brace must contain a whole hash tag, such as {locks}",

@@ -474,6 +474,9 @@ static bool next_address(struct parser *p, struct rli_slice part)
     p->written.addresses[p->written.count++] = address;
     if (url->kind == RLI_URL_STANDALONE)
         return finish_url(p, part.to);
+    for (const char *c = host.from; c < host.to; c++)
+        if (*c == ';' || *c == ' ') /* these separate URLs, but not hosts */
+            return refuse(p, c, RL_FAULT_URL_HOSTS);
 
     struct rli_url_host *next = &url->hosts[url->host_count++];
     next->at = (size_t)(part.from - p->list);

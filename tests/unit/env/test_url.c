@@ -870,6 +870,8 @@ static void topology_urls_have_their_faults(void **state)
         {"redis+cluster://a,b,", "redis://b", RL_FAULT_URL_TWICE},
         {"redis+cluster://:p@a,:p", "@b", RL_FAULT_URL_HOSTS},
         {"redis+cluster://a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,", "q", RL_FAULT_URL_HOSTS},
+        {"redis+sentinel://a:26379", ";b:26379/m", RL_FAULT_URL_HOSTS},
+        {"redis+cluster://a,b:7000", " c:7000", RL_FAULT_URL_HOSTS},
         {"redis+cluster://a,", ",b", RL_FAULT_URL_EMPTY},
         {"redis+cluster://a,b:", "0", RL_FAULT_URL_PORT},
         {"redis+cluster://a", "?sentinel_password=p", RL_FAULT_URL_QUERY},
