@@ -441,8 +441,11 @@ int rl_extend(rl_lock *lock, int64_t ttl_ms, rl_report *report)
         return rli_conclude(RL_E_INVALID);
     if (rli_guard_forked(lock->env->guard))
         return rli_conclude(RL_E_FORKED);
-    if (rli_ttl_check(ttl_ms, rli_lock_delay(lock), &lock->env->terms))
+    int fault = rli_ttl_fault(ttl_ms, rli_lock_delay(lock), &lock->env->terms);
+    if (fault) {
+        refuse(report, fault);
         return rli_conclude(RL_E_INVALID);
+    }
     call = rli_enter(rli_client_of(lock));
     return rli_conclude(rli_leave(&call, lock->env->closed ? RL_E_CLOSED : extend(lock, ttl_ms, report)));
 }

@@ -210,11 +210,19 @@ static int fault_of_ttl(int64_t ttl_ms, const struct rli_terms *terms)
     return ttl - rli_drift(terms, ttl) <= terms->min_validity ? RL_FAULT_TTL_DRIFT : RL_FAULT_NONE;
 }
 
-int rli_ttl_check(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms)
+int rli_ttl_fault(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms)
 {
     rli_span longest = terms->longest ? terms->longest : rli_from_ms(RL_MAX_TTL_MS);
+    int fault = fault_of_ttl(ttl_ms, terms);
 
-    return fault_of_ttl(ttl_ms, terms) || rli_from_ms(ttl_ms) + delay > longest ? RL_E_INVALID : RL_OK;
+    if (fault || rli_from_ms(ttl_ms) + delay <= longest)
+        return fault;
+    return terms->longest ? RL_FAULT_MAX_TTL : RL_FAULT_LOCK_DELAY;
+}
+
+int rli_ttl_check(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms)
+{
+    return rli_ttl_fault(ttl_ms, delay, terms) ? RL_E_INVALID : RL_OK;
 }
 
 enum rli_fence rli_request_fence(const rl_request *request, enum rli_fence by_default)

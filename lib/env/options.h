@@ -46,6 +46,9 @@ int rli_request_fault(const rl_request *request, const struct rli_terms *terms, 
 int rli_name_check(const void *name, size_t name_len, bool with_prefix);
 int rli_ttl_check(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms);
 
+/* Why rli_ttl_check refuses: an enum rl_fault. */
+int rli_ttl_fault(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms);
+
 /* Ends where a printable ASCII text without spaces (or with, if `spaces`) ends, at most at `max`; text[result] is then not 0 if the
  * text is not of that form. */
 size_t rli_printable(const char *text, size_t max, bool spaces);

@@ -59,6 +59,9 @@ static void refused_arguments_are_explained(void **state)
     check_error(rl_extend(NULL, LONG, NULL), RL_E_INVALID, NULL);
     check_error(rl_acquire_all(client, twice, NULL, 2, &request, NULL, &lock), RL_E_INVALID, rl_strfault(RL_FAULT_NAMES));
     check_error(rl_acquire(NULL, "job", LONG, 0, &lock), RL_E_INVALID, NULL);
+    lock = taken(client, "job", LONG);
+    check_error(rl_extend(lock, 5, NULL), RL_E_INVALID, rl_strfault(RL_FAULT_TTL));
+    ts_equal(rl_release(lock), RL_OK);
     rl_client_free(client);
 }
 
