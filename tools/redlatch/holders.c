@@ -68,7 +68,10 @@ const char *holder_words(const struct holder *holder, char *text, size_t size)
                      ? snprintf(text, size, "a server may have forgotten its holder, and is in its grace period")
                      : snprintf(text, size, "held by %s%s", *holder->label ? holder->label : "another client", others);
     if (holder->left_ms >= 0 && length > 0 && (size_t)length < size)
-        snprintf(text + length, size - (size_t)length, " (%.1f s left)", (double)holder->left_ms / 1000);
+        length += snprintf(text + length, size - (size_t)length, " (%.1f s left)", (double)holder->left_ms / 1000);
+    /* Those who wait keep a reader out even if no holder does. */
+    if (holder->mode != MODE_EXCLUSIVE && holder->waiting && length > 0 && (size_t)length < size)
+        snprintf(text + length, size - (size_t)length, "; %u waiting", holder->waiting);
     return text;
 }
 

@@ -261,7 +261,9 @@ static bool unknown(const char *command, enum command mask, const char *argument
             words[count++] = rows[i].word;
     snprintf(word, sizeof word, "%.*s", (int)strcspn(argument, "="), argument);
     const char *nearest = strncmp(word, "--", 2) ? NULL : options_nearest(word + 2, words);
-    if (nearest)
+    if (nearest && strcmp(nearest, word + 2) == 0)
+        say("%s: option '%s' takes no value", command, word);
+    else if (nearest)
         say("%s: unknown option '%s'; did you mean '--%s'?", command, word, nearest);
     else
         say("%s: unknown option '%s'; see 'redlatch help %s'", command, word, command);

@@ -433,7 +433,7 @@ int break_command(struct options *options)
     rl_client *client;
     rl_report *report;
 
-    if (!options->id || !options->operands[0] || options->operands[1])
+    if (!options->id || !*options->id || !options->operands[0] || options->operands[1])
         return say("break: expected --id ID, as shown by 'redlatch status', and one NAME"), EXIT_USAGE;
     int code = servers_client(options, &client);
     if (code)

@@ -18,6 +18,19 @@
 
 enum { QUIET_ERRORS_MS = 1000 }; /* errors that pass sooner are not worth a message */
 
+/* Of the holders of the request's permits, the one whose lease ends first. Without any, the main holder. */
+static struct holder first_rival(const struct holders *holders, const rl_request *request)
+{
+    const struct holder *first = NULL;
+
+    for (const struct holder *at = holders->at; at && at < holders->at + holders->held; at++)
+        if (at->mode == MODE_PERMIT && (uint32_t)at->permit < request->permits && (!first || at->left_ms < first->left_ms))
+            first = at;
+    struct holder rival = first ? *first : holders->main;
+    rival.others = holders->main.others;
+    return rival;
+}
+
 /* Names the holder in our way: that of an enclosing run if there is one. */
 static void find_obstacle(rl_client *client, const rl_request *request, const rl_report *report, struct holder *ret)
 {
@@ -25,7 +38,7 @@ static void find_obstacle(rl_client *client, const rl_request *request, const rl
 
     holders_find(client, request->name, request->name_len, report, &holders);
     const struct holder *enclosing = enclosing_among(holders.at, holders.count);
-    *ret = enclosing ? *enclosing : holders.main;
+    *ret = enclosing ? *enclosing : first_rival(&holders, request);
     holders_free(&holders);
 }
 

@@ -4,6 +4,7 @@
 
 #include "deployment.h"
 
+#define HEX "3123456789abcdef0123456789abcdef"
 #define READER "0123456789abcdef0123456789abcdef/r:web-1"
 #define PERMIT "1123456789abcdef0123456789abcdef/2:web-2"
 #define STALE "2123456789abcdef0123456789abcdef/r:stale"
@@ -25,6 +26,10 @@ static void wrong_modes_are_refused(void **state)
 {
     (void)state;
     says("redlatch: run: --shared and --permits cannot be combined\n", "run", "--shared", "--permits", "2", "job", "true");
+    ts_equal(output_end, 64);
+    says("redlatch: run: option '--shared' takes no value\n", "run", "--shared=1", "job", "true");
+    ts_equal(output_end, 64);
+    says("redlatch: break: expected --id ID, as shown by 'redlatch status', and one NAME\n", "break", "-y", "--id", "", "job");
     ts_equal(output_end, 64);
     ts_equal(run_tool("lock", "-t", "5s", "job", "--permits", "2", "--shared"), 64);
     ts_equal(run_tool("run", "--permits", "0", "job", "true"), 64);
@@ -168,6 +173,20 @@ static void many_holders(void **state)
     ts_equal(end_of(&table), 0);
 }
 
+/* The holder whose lease ends last need not be in the way at all. */
+static void a_refusal_names_its_cause(void **state)
+{
+    (void)state;
+    ts_set_px(server, "rl:why",
+              "*shared\n600000 r " READER "\n500000 0 " HEX "/0:first\n550000 1 " HEX "/1:second\n400000 2 " PERMIT, 600000);
+    script_prints("try() { $TOOL run -n \"$@\" why true 2>&1 | sed 's/ ([0-9.]* s left)//'; }\n"
+                  "try --permits 2\n"
+                  "$TOOL run why true & trap \"kill $!\" EXIT\n"
+                  "until $TOOL status why | grep -q '1 wait'; do sleep 0.01; done\n"
+                  "try --shared",
+                  "redlatch: why: held by first and 3 more\nredlatch: why: held by web-1 and 3 more; 1 waiting\n");
+}
+
 static void reentry_through_a_run_of_another_name(void **state)
 {
     (void)state;
@@ -206,5 +225,6 @@ static void a_loss_ends_the_reentered_command(void **state)
     }
 TOOL_MAIN(3, "sharing", with_own_servers(on_a_cluster), with_own_servers(behind_sentinel), with_own_servers(on_a_majority),
           ts_test(wrong_modes_are_refused), ts_test(the_command_gets_its_permit), ts_test(holders_are_managed_one_by_one),
-          ts_test(reentry_for_each_pair_of_modes), ts_test(many_holders), ts_test(reentry_through_a_run_of_another_name),
-          ts_test(reentry_needs_the_lock), ts_test(a_loss_ends_the_reentered_command))
+          ts_test(reentry_for_each_pair_of_modes), ts_test(many_holders), ts_test(a_refusal_names_its_cause),
+          ts_test(reentry_through_a_run_of_another_name), ts_test(reentry_needs_the_lock),
+          ts_test(a_loss_ends_the_reentered_command))
