@@ -20,8 +20,8 @@ static int find_cause(const struct run *run, rl_client *client, rl_report *repor
     rl_leader leader = {.size = sizeof leader};
     int rc = rl_leader_ask(client, run->name, strlen(run->name), buffer, &leader, report);
 
-    *ret_permanent =
-        rc < 0 && cause_is_permanent(report); /* not by the check: a cluster node may serve our key, but not the probe */
+    /* Decided before rl_client_check: a cluster node may serve our key but not the check's probe. */
+    *ret_permanent = rc < 0 && cause_is_permanent(report);
     return rc == RL_BUSY ? rl_client_check(client, report) : rc; /* vacant: can a lock be granted at all? */
 }
 
