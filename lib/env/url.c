@@ -16,8 +16,10 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { MAX_HOST = 255, MAX_PATH = 107, MAX_FILE = 4095, MAX_DB = 1000000, MAX_SCHEME = 17, MAX_SERVICE = 128 };
-enum { REDIS_PORT = 6379, SENTINEL_PORT = 26379 };
+enum { MAX_HOST = 255, MAX_PATH = 107, MAX_FILE = 4095, MAX_DB = 1000000, MAX_SCHEME = 32, MAX_SERVICE = 128 };
+
+#define DEFAULT_PORT(kind, name, port) [RLI_URL_##kind] = (port),
+static const uint16_t default_ports[] = {[RLI_URL_STANDALONE] = 6379, RLI_TOPOLOGIES(DEFAULT_PORT)};
 
 /* A URL as it was written. A Sentinel or Cluster URL spans one list item per host. */
 struct written {
@@ -132,7 +134,11 @@ static bool number(struct parser *p, struct rli_slice part, uint32_t max, int fa
     return true;
 }
 
-enum scheme { TCP, TLS, UNIX, SENTINEL, SENTINEL_TLS, CLUSTER, CLUSTER_TLS, OTHER_SENTINEL, UNKNOWN };
+/* Each kind of URL has a pair of schemes, without and with TLS, in the order of enum rli_url_kind. */
+#define SCHEME_PAIR(kind, name, port) kind, kind##_TLS,
+#define SCHEME_NAMES(kind, name, port)                                                                                             \
+    [kind] = {"redis+" #name, "valkey+" #name}, [kind##_TLS] = {"rediss+" #name, "valkeys+" #name},
+enum scheme { TCP, TLS, RLI_TOPOLOGIES(SCHEME_PAIR) UNIX, OTHER_SENTINEL, UNKNOWN };
 
 static enum scheme scheme_of(struct rli_slice name)
 {
@@ -140,13 +146,9 @@ static enum scheme scheme_of(struct rli_slice name)
         [TCP] = {"redis", "valkey"},
         [TLS] = {"rediss", "valkeys"},
         [UNIX] = {"unix", "redis+unix", "valkey+unix", "redis+socket", "redis-socket"},
-        [SENTINEL] = {"redis+sentinel", "valkey+sentinel"},
-        [SENTINEL_TLS] = {"rediss+sentinel", "valkeys+sentinel"},
-        [CLUSTER] = {"redis+cluster", "valkey+cluster"},
-        [CLUSTER_TLS] = {"rediss+cluster", "valkeys+cluster"},
         /* Other clients put the service, the database and the passwords of these in other places. */
         [OTHER_SENTINEL] = {"sentinel", "redis-sentinel", "rediss-sentinel"},
-    };
+        RLI_TOPOLOGIES(SCHEME_NAMES)};
     enum scheme scheme = TCP;
 
     while (scheme < UNKNOWN && rli_text_find(name, schemes[scheme]) < 0)
@@ -371,7 +373,7 @@ static bool tcp_address(struct parser *p, struct rli_url *url, struct query *que
     struct rli_slice path = path_of(part);
 
     return database(p, url, query, path) &&
-           host_and_port(p, (struct rli_slice){part.from, path.from}, REDIS_PORT, &url->host, &url->port);
+           host_and_port(p, (struct rli_slice){part.from, path.from}, default_ports[url->kind], &url->host, &url->port);
 }
 
 static bool is_service_byte(unsigned char byte)
@@ -446,7 +448,7 @@ static bool finish_url(struct parser *p, const char *end)
     p->more_hosts = false;
     if (url->kind == RLI_URL_SENTINEL)
         ok = service_and_database(p, url, &query, path_of(address));
-    else if (url->kind == RLI_URL_CLUSTER)
+    else if (url->kind != RLI_URL_STANDALONE)
         ok = database(p, url, &query, path_of(address));
     else if (scheme_of((struct rli_slice){p->written.scheme.from, p->written.scheme.to - 3}) == UNIX)
         ok = unix_address(p, url, address);
@@ -480,7 +482,7 @@ static bool next_address(struct parser *p, struct rli_slice part)
 
     struct rli_url_host *next = &url->hosts[url->host_count++];
     next->at = (size_t)(part.from - p->list);
-    bool ok = host_and_port(p, host, url->kind == RLI_URL_SENTINEL ? SENTINEL_PORT : REDIS_PORT, &next->host, &next->port);
+    bool ok = host_and_port(p, host, default_ports[url->kind], &next->host, &next->port);
     url->host = url->hosts->host;
     url->port = url->hosts->port;
     /* No host follows a path or a query: that item might be the rest of a password that contains a comma. */
@@ -513,10 +515,9 @@ static bool one_url(struct parser *p, struct rli_slice part)
     struct rli_slice address = {colon + 3, part.to};
 
     *url = (struct rli_url){.at = (size_t)(part.from - p->list)};
-    p->written = (struct written){.scheme = {part.from, address.from},
-                                  .tls = scheme == TLS || scheme == SENTINEL_TLS || scheme == CLUSTER_TLS};
-    if (scheme >= SENTINEL) {
-        url->kind = scheme >= CLUSTER ? RLI_URL_CLUSTER : RLI_URL_SENTINEL;
+    p->written = (struct written){.scheme = {part.from, address.from}, .tls = scheme != UNIX && scheme % 2 == TLS};
+    url->kind = scheme == UNIX ? RLI_URL_STANDALONE : (enum rli_url_kind)(scheme / 2);
+    if (url->kind != RLI_URL_STANDALONE) {
         url->hosts = rli_calloc(RLI_MAX_URL_HOSTS * sizeof *url->hosts);
         if (!url->hosts)
             return out_of_memory(p);

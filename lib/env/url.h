@@ -11,7 +11,15 @@
 
 enum { RLI_TLS_FILES = 4, RLI_MAX_URL_HOSTS = 16 };
 
-enum rli_url_kind { RLI_URL_STANDALONE, RLI_URL_SENTINEL, RLI_URL_CLUSTER };
+/* The topologies whose URLs list several hosts: X(KIND, name, default port). A row defines RLI_URL_KIND and the schemes redis+name,
+ * rediss+name, valkey+name and valkeys+name, which are served by rli_name of topology/name.c. */
+#define RLI_TOPOLOGIES(X)                                                                                                          \
+    X(SENTINEL, sentinel, 26379)                                                                                                   \
+    X(CLUSTER, cluster, 6379)
+
+#define RLI_URL_KIND(kind, name, port) RLI_URL_##kind,
+enum rli_url_kind { RLI_URL_STANDALONE, RLI_TOPOLOGIES(RLI_URL_KIND) };
+#undef RLI_URL_KIND
 
 struct rli_url_host {
     char *host;

@@ -75,8 +75,9 @@ struct rli_topology {
     const char *(*refuses_key)(const char *key, size_t key_len);
 };
 
-/* voter.c has the table that selects one for a URL. */
-extern const struct rli_topology rli_standalone, rli_sentinel, rli_cluster;
+#define RLI_DECLARE_TOPOLOGY(kind, name, port) extern const struct rli_topology rli_##name;
+extern const struct rli_topology rli_standalone;
+RLI_TOPOLOGIES(RLI_DECLARE_TOPOLOGY)
 
 /* ---- voter.c --------------------------------------------------------------------------------- */
 

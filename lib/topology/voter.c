@@ -2,8 +2,8 @@
 /* voter.c - gives each URL its topology, and does what concerns all nodes of a voter. */
 #include "topology/topology.h"
 
-static const struct rli_topology *const topologies[] = {
-    [RLI_URL_STANDALONE] = &rli_standalone, [RLI_URL_SENTINEL] = &rli_sentinel, [RLI_URL_CLUSTER] = &rli_cluster};
+#define TOPOLOGY_OF_KIND(kind, name, port) [RLI_URL_##kind] = &rli_##name,
+static const struct rli_topology *const topologies[] = {[RLI_URL_STANDALONE] = &rli_standalone, RLI_TOPOLOGIES(TOPOLOGY_OF_KIND)};
 
 struct rli_voter *rli_voters_new(struct rli_servers *servers, const struct rli_url *urls)
 {
