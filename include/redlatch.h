@@ -1040,7 +1040,7 @@ RL_API int rl_report_finding(const rl_report *report, size_t i, rl_finding *ret_
 /* ---- Texts ------------------------------------------------------------------------------------------------------------------ */
 
 /* Why this thread's last call failed, as one line for a log, without secrets: rl_strstatus, then the cause where one is known:
- *     too few servers agreed: 10.0.0.2:6379 unreachable: Connection refused
+ *     too few servers agreed; see the report: 10.0.0.2:6379 unreachable: Connection refused
  * Set by every result but RL_OK of rl_client_new, rl_async_open, rl_acquire, rl_acquire_renewed, rl_acquire_with, rl_acquire_all,
  * rl_extend, rl_release and rl_release_with, with or without a report. As with errno, read it right after the failure: success does not
  * clear it, and other failing calls may change it. At most 1023 bytes; a longer line ends in "...".
