@@ -137,7 +137,9 @@ uint64_t renewals_of(rl_client *client)
 
 void find_canary(ts_server *server, char ret_key[64])
 {
-    const redisReply *keys = ts_reply(server, "KEYS rl:redlatch-trust*");
+    const redisReply *keys;
+    /* An acquisition waits only for its own shard's reply. */
+    WAIT_UNTIL((keys = ts_reply(server, "KEYS rl:redlatch-trust*"))->elements > 0);
     ts_equal(keys->elements, 1);
     snprintf(ret_key, 64, "%s", keys->element[0]->str);
 }

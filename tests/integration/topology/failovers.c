@@ -9,7 +9,7 @@
  */
 #include "common.h"
 
-enum { EARLY = 2, NAMES = 12, FREE_NAME = NAMES, NODE_TIMEOUT_MS = 400, ROUND_MS = 200 };
+enum { EARLY = 2, NAMES = 12, FREE_NAME = NAMES, NODE_TIMEOUT_MS = 400, ROUND_MS = 200, LASTING_MS = 600000 };
 enum phase { STARTING, FAULT, OVER };
 enum pair_kind { NEAR, FAR, CONTROL, PAIRS };
 
@@ -22,6 +22,7 @@ struct pair {
     enum pair_kind kind;
     const ts_deployment *d;
     int64_t ttl_ms;
+    bool must_overlap; /* of the control */
     char prefix[16], names[NAMES + 1][32];
     _Atomic enum phase phase, holder_done_with;
     atomic_bool holder_ready;
@@ -73,8 +74,15 @@ static int run_holder(int out, void *arg)
     record_all(pair, locks);
     pair->holder_ready = true;
     WAIT_UNTIL(pair->phase == FAULT);
+    /* However slow the machine is, one lock is taken during the fault, and the control's outlasts the failover. */
+    if (pair->must_overlap) {
+        locks[EARLY] = must_acquire(client, pair->names[EARLY], LASTING_MS);
+    } else if (pair->kind == NEAR) {
+        locks[EARLY] = must_acquire_renewed(client, pair->names[EARLY], pair->ttl_ms);
+    }
+    record_all(pair, locks);
     int64_t end = ts_mono_ms() + 1000;
-    for (int i = EARLY; i < NAMES && ts_mono_ms() < end; i++) {
+    for (int i = EARLY + (locks[EARLY] != NULL); i < NAMES && ts_mono_ms() < end; i++) {
         rl_request request = request_for(pair->names[i], pair->ttl_ms, 0);
         request.renew = 1;
         if (rl_acquire_with(client, &request, NULL, &locks[i]) == RL_OK) {
@@ -131,7 +139,7 @@ struct scenario {
     void (*fault)(ts_deployment *d); /* before the holder takes its later locks */
     void (*then)(ts_deployment *d);  /* after that; both may be NULL */
     bool no_failover;
-    bool control_must_fail; /* set where that does not depend on how long the failover takes */
+    bool control_must_fail; /* set where the old primary grants locks that its successor never receives */
 };
 
 static void judge(const struct pair *pair, const struct scenario *scenario)
@@ -166,6 +174,7 @@ static void run_scenario(bool cluster, struct scenario scenario)
     ts_child holders[PAIRS], contenders[PAIRS];
     for (int i = 0; i < PAIRS; i++) {
         pairs[i] = (struct pair){.kind = (enum pair_kind)i, .d = d, .ttl_ms = scenario.ttl_ms};
+        pairs[i].must_overlap = i == CONTROL && scenario.control_must_fail;
         snprintf(pairs[i].prefix, sizeof pairs[i].prefix, "%s", prefixes[i]);
         for (int n = 0; n <= NAMES; n++) {
             ts_name_on(d, first_primary(d), prefixes[i], "n", n, pairs[i].names[n]);
@@ -196,7 +205,7 @@ static void run_scenario(bool cluster, struct scenario scenario)
     }
 
     for (int i = 0; i < PAIRS; i++) {
-        WAIT_UNTIL(pairs[i].rounds_since >= 6);
+        WAIT_UNTIL(pairs[i].rounds_since >= 6 && (!pairs[i].must_overlap || pairs[i].won[EARLY].from_ms != 0));
     }
     for (int i = 0; i < PAIRS; i++) {
         pairs[i].phase = OVER;
@@ -261,14 +270,20 @@ static void force_failover(ts_deployment *d)
 
 static void crash_with_lagging_replicas(bool cluster)
 {
-    run_scenario(cluster, (struct scenario){
-                              .servers.detection_ms = 2000, .ttl_ms = 10000, .fault = stall_replication, .then = kill_primary});
+    run_scenario(cluster, (struct scenario){.servers.detection_ms = 2000,
+                                            .ttl_ms = 10000,
+                                            .fault = stall_replication,
+                                            .then = kill_primary,
+                                            .control_must_fail = true});
 }
 
 static void crash_with_disconnected_replicas(bool cluster)
 {
-    run_scenario(cluster, (struct scenario){
-                              .servers.detection_ms = 2000, .ttl_ms = 10000, .fault = break_replication, .then = kill_primary});
+    run_scenario(cluster, (struct scenario){.servers.detection_ms = 2000,
+                                            .ttl_ms = 10000,
+                                            .fault = break_replication,
+                                            .then = kill_primary,
+                                            .control_must_fail = true});
 }
 
 static void partition(bool cluster)

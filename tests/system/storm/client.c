@@ -56,7 +56,7 @@ rl_options storm_options(const struct log *log)
 {
     rl_options options;
     rl_options_init(&options);
-    options.node_timeout_ms = log->slow ? 100 * STORM_SLOWDOWN : 100;
+    options.node_timeout_ms = log->slow ? (100 * STORM_SLOWDOWN) << atomic_load(&log->doublings) : 100;
     options.cleanup_timeout_ms = 50;
     options.retry_max_ms = log->slow ? 40 * STORM_SLOWDOWN : 40;
     options.fence = log->steps ? RL_FENCE_NONE : RL_FENCE_QUORUM;

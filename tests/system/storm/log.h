@@ -32,10 +32,11 @@ struct claim {
 
 struct log {
     atomic_bool stop;
-    uint32_t trust; /* enum rl_trust of all clients */
-    bool steps;     /* clocks of servers are put forward: no fencing tokens, which follow them */
-    bool slow;      /* for failovers, which take seconds: longer leases and holds, and a rest between turns */
-    bool sharing;   /* readers and permits contend with the writers */
+    uint32_t trust;       /* enum rl_trust of all clients */
+    bool steps;           /* clocks of servers are put forward: no fencing tokens, which follow them */
+    bool slow;            /* for failovers, which take seconds: longer leases and holds, and a rest between turns */
+    bool sharing;         /* readers and permits contend with the writers */
+    atomic_int doublings; /* of the node timeout, with `slow`, for a machine that is overloaded */
     atomic_uint_fast64_t seed;
     atomic_uint_fast64_t count; /* of claims */
     atomic_uint_fast64_t by_front[STORM_FRONTS];

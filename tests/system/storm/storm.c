@@ -91,6 +91,13 @@ static void start_client(struct storm *storm, int i)
     _exit(0);
 }
 
+static void replace_client(struct storm *storm, int i)
+{
+    kill(storm->pid[i], SIGKILL);
+    waitpid(storm->pid[i], NULL, 0);
+    start_client(storm, i);
+}
+
 /* False if a client ended in another way than it should have. */
 static bool end_clients(struct storm *storm)
 {
@@ -188,9 +195,7 @@ static void harm_client(struct storm *storm, int kind)
         kill(storm->pid[i], SIGSTOP);
         victim->resume_at = soon(storm, 1500);
     } else {
-        kill(storm->pid[i], SIGKILL);
-        waitpid(storm->pid[i], NULL, 0);
-        start_client(storm, i);
+        replace_client(storm, i);
     }
 }
 
@@ -334,6 +339,37 @@ static void disturb_clients(void *arg, int64_t ms)
     }
 }
 
+static bool grants_within_a_minute(struct storm *storm, uint64_t least)
+{
+    const atomic_uint_fast64_t *claims = storm->log->by_front;
+    uint64_t blocking = atomic_load(&claims[STORM_BLOCKING]), event = atomic_load(&claims[STORM_EVENT]);
+    for (int64_t end = ts_mono_ms() + 60000; ts_mono_ms() < end && !storm->failed;) {
+        disturb_clients(storm, 100);
+        if (log_has_claims(storm->log, least) && atomic_load(&claims[STORM_BLOCKING]) > blocking + 5 &&
+            atomic_load(&claims[STORM_EVENT]) > event + 5)
+            return true;
+    }
+    return false;
+}
+
+/* Locking has to work again after the last fault. On a machine that never has a processor to spare, round trips may outlast the
+ * node timeout, so there new clients try with a longer one. */
+static bool recovers(struct storm *storm, uint64_t least)
+{
+    set_right(storm, true);
+    for (;;) {
+        int64_t start = ts_mono_ms(), pressure = ts_pressure_ms();
+        if (grants_within_a_minute(storm, least))
+            return true;
+        bool overloaded = 10 * (ts_pressure_ms() - pressure) > 9 * (ts_mono_ms() - start);
+        if (storm->failed || !overloaded || atomic_fetch_add(&storm->log->doublings, 1) == 3)
+            return false;
+        printf("the machine is overloaded: the node timeout is doubled\n");
+        for (int i = 0; i < storm->clients; i++)
+            replace_client(storm, i);
+    }
+}
+
 static bool run_topology(struct storm *storm, bool cluster, enum topology_faults faults, int64_t seconds, uint64_t least)
 {
     struct topology_storm servers = {.log = storm->log, .faults = faults, .pass_time = disturb_clients, .arg = storm};
@@ -345,15 +381,7 @@ static bool run_topology(struct storm *storm, bool cluster, enum topology_faults
     disturb_clients(storm, 1000);
     for (int64_t end = ts_mono_ms() + seconds * 1000; ts_mono_ms() < end && !storm->failed;)
         topology_strike(&servers);
-    /* Locking has to work again after the last fault. */
-    set_right(storm, true);
-    uint64_t blocking = atomic_load(&storm->log->by_front[STORM_BLOCKING]), event = atomic_load(&storm->log->by_front[STORM_EVENT]);
-    bool recovered = false;
-    for (int i = 0; i < 600 && !recovered && !storm->failed; i++) {
-        disturb_clients(storm, 100);
-        recovered = log_has_claims(storm->log, least) && atomic_load(&storm->log->by_front[STORM_BLOCKING]) > blocking + 5 &&
-                    atomic_load(&storm->log->by_front[STORM_EVENT]) > event + 5;
-    }
+    bool recovered = recovers(storm, least);
     if (!recovered)
         printf("FAIL: too few locks were granted after the last fault\n");
     bool ok = end_clients(storm) && recovered && !storm->failed;
