@@ -112,7 +112,7 @@ static void on_id(struct rli_node *node, const struct rli_request *request, cons
     (void)now;
     while (&source->id_request != request)
         source = source->next;
-    if (reply->type == RLI_BULK && reply->text_len <= RLI_NODE_ID)
+    if ((reply->type == RLI_BULK || reply->type == RLI_STATUS) && reply->text_len <= RLI_NODE_ID)
         snprintf(source->id, sizeof source->id, "%.*s", (int)reply->text_len, reply->text);
     source->id_refused = reply->type == RLI_ERROR && !rli_is_busy(reply) && !rli_is_loading(reply);
 }

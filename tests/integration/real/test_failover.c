@@ -356,7 +356,7 @@ static void auto_trust_needs_the_canary(void **state)
     start_service();
     ts_command(P1, "ACL SETUSER timeless on >secret ~* +@all -time");
     options.trust = RL_TRUST_AUTO;
-    snprintf(url, sizeof url, "redis+sentinel://timeless:secret@%s", service.url + strlen("redis+sentinel://"));
+    snprintf(url, sizeof url, "redis+sentinel://timeless:secret@%.180s", service.url + strlen("redis+sentinel://"));
     rl_client *client = client_with(url, &options);
     expect_refusal(client, "job", RL_E_AUTH, RL_NODE_ERROR, "TIME");
     ts_equal(rl_client_set_credentials(client, "default", "any"), RL_OK);
