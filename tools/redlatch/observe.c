@@ -75,7 +75,7 @@ static int observe(const struct options *options, rl_client *client, const char 
 {
     rl_election_options settings;
     rl_election_event event = {.size = sizeof event};
-    rl_election *election;
+    rl_election *election = NULL;
 
     rl_election_options_init(&settings);
     settings.name = name;
@@ -93,12 +93,14 @@ static int observe(const struct options *options, rl_client *client, const char 
             rc = event.status;
         if (event.kind == RL_ELECTION_UNKNOWN && find_cause(client, name, report)) {
             if (cause_is_permanent(report))
-                return say_failure(name, event.status, report);
-            say_retrying(name, event.status, report);
+                rc = event.status;
+            else
+                say_retrying(name, event.status, report);
         }
         if (rc || ferror(stdout))
             break;
     }
+    rl_election_free(election);
     return rc ? say_failure(name, rc, find_cause(client, name, report)) : EXIT_SYSTEM;
 }
 
