@@ -205,7 +205,7 @@ typedef struct rl_options {
     /* 0 (default) = a URL's query may weaken RL_TLS_VERIFY_FULL; otherwise such a query is ignored. `verify = full` in a config file sets
      * this. Since 0.3. */
     uint32_t require_verify;
-    uint32_t reserved; /* 0 */
+    uint32_t reserved2; /* 0 */
 } rl_options;
 
 /* What becomes of a lock while it is held. The numbers are part of the ABI. */
