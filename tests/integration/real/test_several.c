@@ -308,6 +308,44 @@ static void renewed_together(void **state)
     }
 }
 
+static int64_t renewals_of(rl_client *client)
+{
+    rl_stats_values values = {.size = sizeof values};
+    rl_stats *stats;
+
+    ts_equal(rl_stats_new(&stats), RL_OK);
+    ts_equal(rl_client_stats(client, stats), RL_OK);
+    ts_equal(rl_stats_get(stats, &values), RL_OK);
+    rl_stats_free(stats);
+    return (int64_t)values.renewals[RL_RESULT_OK];
+}
+
+/* Handles that are due together cannot share a call, so each renewal that is counted has reached both keys. */
+static void many_are_renewed_each_by_itself(void **state)
+{
+    enum { HANDLES = 32 };
+    rl_client *client = patient(ts_server_url(P1));
+    rl_request request = request_for(3000 * ts_slowness(), 0);
+    rl_lock *locks[HANDLES];
+    int64_t renewals = 0;
+
+    (void)state;
+    request.renew = 1;
+    for (int i = 0; i < HANDLES; i++) {
+        char first[8], second[8];
+        snprintf(first, sizeof first, "a%d", i);
+        snprintf(second, sizeof second, "b%d", i);
+        ts_equal(rl_acquire_all(client, (const char *const[]){first, second}, NULL, 2, &request, NULL, &locks[i]), RL_OK);
+    }
+    for (int64_t end = ts_mono_ms() + LONG; renewals < HANDLES && !ts_is_past(end); ts_sleep_ms(10))
+        renewals = renewals_of(client);
+    ts_check(renewals >= HANDLES, "only %d renewals", (int)renewals);
+    ts_check(ts_calls(P1, "pexpire") >= 2 * renewals, "%d keys for %d renewals", (int)ts_calls(P1, "pexpire"), (int)renewals);
+    for (int i = 0; i < HANDLES; i++)
+        ts_equal(rl_release(locks[i]), RL_OK);
+    rl_client_free(client);
+}
+
 /* A cluster wants all keys of a request in one hash slot: it is said in words, at once, and with a tag all works. */
 static void in_cluster_mode(void **state)
 {
@@ -480,6 +518,7 @@ int main(void)
         REAL_TEST(a_stopped_server),
         REAL_TEST(answers_that_are_lost),
         REAL_TEST(renewed_together),
+        REAL_TEST(many_are_renewed_each_by_itself),
         REAL_TEST(in_cluster_mode),
     };
     return REAL_RUN("several", tests);
