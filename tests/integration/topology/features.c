@@ -5,7 +5,8 @@
 #include <redlatch_hiredis.h>
 #include <sys/socket.h>
 
-enum { NAME_COUNT = 30, RENEWED_TTL_MS = 9000 };
+/* The leases leave room for a failover that a busy machine makes many seconds longer. */
+enum { NAME_COUNT = 30, RENEWED_TTL_MS = 24000, LEADER_LEASE_MS = 36000 };
 
 /* ---- At rest --------------------------------------------------------------------------------------------------------------- */
 
@@ -306,6 +307,7 @@ static rl_election *new_candidate(rl_client *client)
     rl_election_options_init(&options);
     options.name = "{b}office";
     options.name_len = strlen(options.name);
+    options.lease_ms = LEADER_LEASE_MS;
     ts_equal(rl_election_new(client, &options, &election), RL_OK);
     return election;
 }
@@ -327,7 +329,8 @@ static void check_leader(bool cluster, bool by_move)
     int64_t term = rl_election_term(leader);
 
     ts_server *next = change_primary(d, by_move);
-    WAIT_UNTIL(ts_calls(next, "pexpire") > 0 && ts_pttl(next, "rl:{b}office") > 14000 && rl_election_remaining_ms(leader) > 13000);
+    WAIT_UNTIL(ts_calls(next, "pexpire") > 0 && ts_pttl(next, "rl:{b}office") > LEADER_LEASE_MS - 1000 &&
+               rl_election_remaining_ms(leader) > LEADER_LEASE_MS - 2000);
     ts_equal(rl_election_proclaim(leader, "checkpoint", 10), RL_OK);
     WAIT_UNTIL(strstr(ts_command(next, "GET rl:redlatch-leader:{b}office"), "checkpoint") != NULL);
     ts_equal(rl_election_term(leader), term);

@@ -128,8 +128,8 @@ static ts_server *change_map(ts_deployment *d, int change, int unused_port)
 static void check_memory_after_changes(bool cluster, int changes)
 {
     /* A poll may be under way at the end. The read buffer of each of the three sources also grows, at any time, once it has to
-     * hold a late answer and the next one. */
-    enum { WARM_UP = 10, IN_FLIGHT_BLOCKS = 8, IN_FLIGHT_BYTES = 3 * 2048 };
+     * hold a late answer and the next one. So does the pool of nodes, if a replaced primary's is still draining at the next change. */
+    enum { WARM_UP = 10, IN_FLIGHT_BLOCKS = 8, NODE_BYTES = 8192, IN_FLIGHT_BYTES = 3 * 2048 + NODE_BYTES };
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = !cluster});
     rl_options options = options_with(SOON, 300);
     int64_t bytes = 0, blocks = 0;
