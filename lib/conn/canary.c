@@ -381,10 +381,9 @@ rli_instant rli_node_awaits_poll_since(const struct rli_node *node)
 RLI_COLD void rli_node_write_canary(struct rli_node *node, rli_instant now)
 {
     struct rli_connection *conn = &node->conn;
-    bool still_new = conn->pending.fresh && now < rli_add(conn->pending.since, node->env->terms.node_timeout);
 
     conn->pending.waits = false;
-    write_canary(node, &conn->pending.old, still_new, now);
+    write_canary(node, &conn->pending.old, conn->pending.fresh, now);
 }
 
 /* Writes the canary that we know, unchanged, in place of `old`. The server refuses once our reading is a second old, since an
@@ -757,6 +756,13 @@ RLI_COLD static bool is_elsewhere(const struct rli_node *node, const struct rli_
     return !node->role && rli_is_moved(reply) && node->trust.granted.first && !was_met(node);
 }
 
+/* The canary could not be written there either, so another MOVED is no news. Without a canary no grant counts. */
+RLI_COLD static bool is_still_elsewhere(const struct rli_node *node, const struct rli_reply *reply)
+{
+    return !node->role && rli_is_moved(reply) && !node->trust.granted.first && !was_met(node) && !node->trust.unmarked &&
+           node->trust.memory.age == RLI_NEVER;
+}
+
 /* Its user may have got the rights by now. Writing the canary needs more of them: the answer to that decides. */
 RLI_COLD static void try_to_see(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
@@ -783,7 +789,7 @@ bool rli_node_check_canary(struct rli_node *node, const struct rli_request *chec
     bool known = reply->type == RLI_BULK && rli_canary_is(&node->trust.canary, reply->text, reply->text_len);
     bool good = known && !node->trust.untimed;
 
-    bool redirected = !known && is_redirected(node, check, reply, now);
+    bool redirected = !known && (is_redirected(node, check, reply, now) || is_still_elsewhere(node, reply));
 
     if (redirected) {
         /* Nothing was learnt, and nothing is proved. */

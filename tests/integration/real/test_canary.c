@@ -260,6 +260,29 @@ static void it_is_on_another_server_of_a_cluster(void **state)
     }
 }
 
+/* Neither the lock nor the canary is on that server. A grace period would hide the redirect, which names the URL to write. */
+static void redirects_alone_are_no_loss(void **state)
+{
+    static const char *const commands[] = {"GET", "EVAL", "EVALSHA", "SET"};
+    ts_proxy *proxy = ts_proxy_to(P1);
+    rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
+    rl_stats_node_values before = {.size = sizeof before}, after = before;
+    rl_stats *stats;
+    (void)state;
+    for (int i = 0; i < 4; i++)
+        ts_proxy_answer(proxy, commands[i], -1, "-MOVED 1 127.0.0.1:1\r\n");
+    ts_equal(rl_stats_new(&stats), RL_OK);
+    for (int i = 0; i < 4; i++) {
+        ts_equal(refused(client, "job", LONG, 0, NULL), RL_E_NO_QUORUM);
+        ts_equal(rl_client_stats(client, stats), RL_OK);
+        ts_equal(rl_stats_node(stats, 0, i ? &after : &before), RL_OK);
+    }
+    ts_equal(after.losses, before.losses);
+    rl_stats_free(stats);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
 /* A client that only looks, or only has data there, comes first after a loss and takes the server for new. */
 static void a_newcomer_vouches_for_nothing(void **state)
 {
@@ -469,6 +492,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         REAL_TEST(scripts_of_the_queue_read_it),
         REAL_TEST(scripts_tell_of_a_loss),
+        REAL_TEST(redirects_alone_are_no_loss),
         REAL_TEST(scripts_leave_the_reservations_of_others),
         REAL_TEST(scripts_tell_of_a_loss_on_any_server),
         REAL_TEST(where_scripts_cannot_read_it),
