@@ -594,7 +594,9 @@ static void the_end_in_every_kind_of_callback(void **state)
             ts_equal(try_release(lock, NULL), RL_E_CLOSED);
         }
         loop_end(&loop);
-        if (!other.lock)
+        if (other.lock) /* its answers came first */
+            rl_lock_free(other.lock);
+        else
             check_gone("rl:more");
         for (int i = 0; i < 3; i++)
             ts_command(p.at[i], "FLUSHALL");
