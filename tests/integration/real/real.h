@@ -306,4 +306,16 @@ static inline int64_t least_wait(int64_t wait_ms)
     return wait_ms - 10 - ts_held_up_ms();
 }
 
+static inline rl_stats_values stats_of(rl_client *client)
+{
+    rl_stats_values values = {.size = sizeof values};
+    rl_stats *stats;
+
+    ts_equal(rl_stats_new(&stats), RL_OK);
+    ts_equal(rl_client_stats(client, stats), RL_OK);
+    ts_equal(rl_stats_get(stats, &values), RL_OK);
+    rl_stats_free(stats);
+    return values;
+}
+
 #endif

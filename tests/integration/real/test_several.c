@@ -308,18 +308,6 @@ static void renewed_together(void **state)
     }
 }
 
-static int64_t renewals_of(rl_client *client)
-{
-    rl_stats_values values = {.size = sizeof values};
-    rl_stats *stats;
-
-    ts_equal(rl_stats_new(&stats), RL_OK);
-    ts_equal(rl_client_stats(client, stats), RL_OK);
-    ts_equal(rl_stats_get(stats, &values), RL_OK);
-    rl_stats_free(stats);
-    return (int64_t)values.renewals[RL_RESULT_OK];
-}
-
 /* Handles that are due together cannot share a call, so each renewal that is counted has reached both keys. */
 static void many_are_renewed_each_by_itself(void **state)
 {
@@ -338,7 +326,7 @@ static void many_are_renewed_each_by_itself(void **state)
         ts_equal(rl_acquire_all(client, (const char *const[]){first, second}, NULL, 2, &request, NULL, &locks[i]), RL_OK);
     }
     for (int64_t end = ts_mono_ms() + LONG; renewals < HANDLES && !ts_is_past(end); ts_sleep_ms(10))
-        renewals = renewals_of(client);
+        renewals = (int64_t)stats_of(client).renewals[RL_RESULT_OK];
     ts_check(renewals >= HANDLES, "only %d renewals", (int)renewals);
     ts_check(ts_calls(P1, "pexpire") >= 2 * renewals, "%d keys for %d renewals", (int)ts_calls(P1, "pexpire"), (int)renewals);
     for (int i = 0; i < HANDLES; i++)

@@ -31,18 +31,6 @@ static void release_all(rl_lock **locks, size_t count)
         ts_equal(rl_release(locks[i]), RL_OK);
 }
 
-static rl_stats_values stats_of(rl_client *client)
-{
-    rl_stats_values values = {.size = sizeof values};
-    rl_stats *stats;
-
-    ts_equal(rl_stats_new(&stats), RL_OK);
-    ts_equal(rl_client_stats(client, stats), RL_OK);
-    ts_equal(rl_stats_get(stats, &values), RL_OK);
-    rl_stats_free(stats);
-    return values;
-}
-
 static int64_t seconds_of(ts_server *server)
 {
     return strtoll(ts_command(server, "TIME"), NULL, 10);
