@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* contention.c - many threads that want one lock: how often it changes hands, what that costs the servers, who gets it, and how long its
- * holder takes to give it back while the others wait. The raw limit of a hand-off is a published message.
+ * holder takes to give it back while the others wait. The raw limits are a published message, and a ring of raw clients.
  *
  * All threads of a client share one engine and one connection to each server, and one of the waiting ones drives it: a release has
  * to pass the waiters.
  */
 #include "bench.h"
 #include "raw.h"
+#include "raw_ring.h"
 #include "relay.h"
 #include "watch.h"
 
@@ -173,13 +174,14 @@ struct outcome {
     double connections;        /* a client, to each server */
 };
 
-/* What so many hand-offs cost, or as many as there are in some seconds. */
+/* What so many hand-offs cost, or as many as there are in `length`. A queue gets longer for its first one. */
 static void look_at_commands(struct crowd *crowd, struct nodes *nodes, int64_t length, struct outcome *outcome)
 {
     struct watch watch;
     watch_begin(&watch, nodes);
     long before = hand_offs_of(crowd), after = before;
-    for (int64_t end = now_ns() + length; after < before + WATCHED && now_ns() < end; after = hand_offs_of(crowd))
+    int64_t end = now_ns() + length, first_by = crowd->scene.polling ? end : end + INT64_C(5000000000);
+    for (; after < before + WATCHED && now_ns() < (after == before ? first_by : end); after = hand_offs_of(crowd))
         sleep_ns(1000000);
     struct seen seen = watch_end(&watch);
     if (after == before && crowd->scene.polling)
@@ -227,6 +229,11 @@ static void tell(struct report *report, const char *label, struct crowd *crowd, 
     report_latencies(report, "contention", label, "release", &crowd->releases);
 }
 
+static int64_t rate_length(const struct bench *bench)
+{
+    return (bench->quick ? 500 : 2000) * INT64_C(1000000);
+}
+
 static struct outcome contention_case(struct bench *bench, struct nodes *nodes, const struct scene *scene)
 {
     struct outcome outcome = {0};
@@ -238,8 +245,9 @@ static struct outcome contention_case(struct bench *bench, struct nodes *nodes, 
     struct crowd *crowd = crowd_new(nodes, scene);
     sleep_ns((bench->quick ? 150 : 300) * INT64_C(1000000));
     outcome.connections = (double)nodes_connections(nodes) / nodes->count / scene->clients;
-    look_at_commands(crowd, nodes, (bench->quick && scene->hold_ms ? 500 : 5000) * INT64_C(1000000), &outcome);
-    look_at_rates(crowd, (bench->quick ? 500 : 2000) * INT64_C(1000000), &outcome);
+    look_at_commands(crowd, nodes, (bench->quick && scene->hold_ms ? 100 : 5000) * INT64_C(1000000), &outcome);
+    /* Without a hold, the goals are counts. */
+    look_at_rates(crowd, rate_length(bench) / (bench->quick && !scene->hold_ms ? 10 : 1), &outcome);
     crowd_stop(crowd);
     outcome.least = least_turns(crowd);
     outcome.gap_us = crowd->gaps.count ? (double)samples_at(&crowd->gaps, 500) / 1000 : 0;
@@ -262,6 +270,19 @@ static double publish_hop(struct bench *bench, const struct address *address)
     comparison_free(&comparison);
     raw_hop_free(hop);
     return us;
+}
+
+/* Returns the hand-offs per second of a ring of raw clients like those of the scene. */
+static double ring_limit(struct bench *bench, struct nodes *nodes, const struct scene *scene)
+{
+    struct ring_rate rate = raw_ring_run(nodes, scene->clients, scene->hold_ms, rate_length(bench));
+    char label[96];
+    snprintf(label, sizeof label, "raw ring, N=%d, %d clients, hold %d ms", nodes->count, scene->clients, scene->hold_ms);
+    printf("\n");
+    report_figure(&bench->report, "contention", label, "handed to another thread", rate.hand_offs, "/s");
+    report_figure(&bench->report, "contention", label, "actual hold", rate.hold_us, "us");
+    report_figure(&bench->report, "contention", label, "hand-off, mean", 1e6 / rate.hand_offs - rate.hold_us, "us");
+    return rate.hand_offs;
 }
 
 /* Whoever releases and asks again stands in turn. Two that do nothing else: the lock is held while the other asks. Returns their hand-offs a second. */
@@ -302,19 +323,30 @@ static void fenced_hand_offs(struct bench *bench, struct nodes *nodes)
 }
 
 /* Any two of three names overlap, so one thread holds at a time. A poller that has just released usually gets its locks again: that is quick, and
- * no hand-off. Hence both rates. */
+ * no hand-off. Hence both rates, and the limits of any fair lock: our own single lock and the raw ring. */
 static void pairs(struct bench *bench, struct nodes *nodes)
 {
-    struct scene scene = {.count = 6, .clients = 6, .hold_ms = 1, .pairs = true};
-    for (int in_turn = 0; in_turn < 2; in_turn++) {
+    const struct scene single = {.count = 6, .clients = 6, .hold_ms = 1};
+    struct scene scene = single;
+    double taken[2][2]; /* by in_turn and polling */
+
+    scene.pairs = true;
+    for (int in_turn = 0; in_turn < (bench->quick ? 1 : 2); in_turn++) {
         scene.in_turn = in_turn;
-        scene.polling = false;
-        struct outcome queued = contention_case(bench, nodes, &scene);
-        scene.polling = true;
-        struct outcome polled = contention_case(bench, nodes, &scene);
-        report_goal(&bench->report, "P17", AT_LEAST, 1, NO_GATE, queued.taken / polled.taken,
+        for (int polling = 0; polling < 2; polling++) {
+            scene.polling = polling;
+            taken[in_turn][polling] = contention_case(bench, nodes, &scene).taken;
+        }
+        report_goal(&bench->report, "P17", AT_LEAST, 1, NO_GATE, taken[in_turn][0] / taken[in_turn][1],
                     "N=%d, 2 of 3 names, contended%s: locks/s, by polling", nodes->count, in_turn ? ", in turn" : "");
     }
+    double of_single = contention_case(bench, nodes, &single).taken, of_ring = ring_limit(bench, nodes, &single);
+    char label[96];
+    snprintf(label, sizeof label, "N=%d, 2 of 3 names, contended", nodes->count);
+    printf("\n");
+    report_figure(&bench->report, "contention", label, "limit: raw ring, by polling", of_ring / taken[0][1], "");
+    report_figure(&bench->report, "contention", label, "limit: one name, by polling", of_single / taken[0][1], "");
+    report_figure(&bench->report, "contention", label, "locks/s, by one name", taken[0][0] / of_single, "");
 }
 
 /* Where a lock may be given for all of its ttl, the next holder does not have to claim it. */
@@ -330,9 +362,15 @@ static void given_away(struct bench *bench, struct nodes *nodes)
 
 static void with_work(struct bench *bench, struct nodes *nodes, double of_two)
 {
-    struct outcome outcome = contention_case(bench, nodes, &(struct scene){.count = 16, .clients = 16, .hold_ms = HOLD_MS});
-    report_goal(&bench->report, "P8", AT_LEAST, nodes->count == 1 ? 0.93 : 0.88, NO_GATE, outcome.taken * HOLD_MS / 1000,
+    const struct scene scene = {.count = 16, .clients = 16, .hold_ms = HOLD_MS};
+    struct outcome outcome = contention_case(bench, nodes, &scene);
+    double of_ring = ring_limit(bench, nodes, &scene), goal = nodes->count == 1 ? 0.93 : 0.88;
+    report_goal(&bench->report, "P8", AT_LEAST, goal, NO_GATE, outcome.taken * HOLD_MS / 1000,
                 "N=%d, 16 clients, 5 ms hold: share of ideal", nodes->count);
+    report_goal(&bench->report, "P8", AT_LEAST, goal, NO_GATE, of_ring * HOLD_MS / 1000,
+                "N=%d, 16 clients, 5 ms hold: the raw ring's share of ideal", nodes->count);
+    report_goal(&bench->report, "P8", AT_LEAST, goal, NO_GATE, outcome.taken / of_ring,
+                "N=%d, 16 clients, 5 ms hold: locks/s, by the raw ring", nodes->count);
     if (bench->quick)
         return;
     outcome = contention_case(bench, nodes, &(struct scene){.count = 256, .clients = 16, .hold_ms = HOLD_MS});

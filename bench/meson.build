@@ -23,6 +23,7 @@ bench_sources = bench_fixture + files(
   'nodes.c',
   'raw.c',
   'raw_loop.c',
+  'raw_ring.c',
   'relay.c',
   'report.c',
   'several.c',
