@@ -93,7 +93,7 @@ bool rli_node_doubts(const struct rli_node *node, rli_span life, rli_instant now
     return node->trust.blind ? node->role != RLI_ROLE_STANDALONE : is_unknown(&node->trust) || grace_left(node, life, now) > 0;
 }
 
-RLI_COLD rli_span rli_node_settles_in(const struct rli_node *node, rli_instant at)
+RLI_HOT rli_span rli_node_settles_in(const struct rli_node *node, rli_instant at)
 {
     struct rli_terms terms = node->env->terms;
 

@@ -148,7 +148,7 @@ RLI_COLD struct rli_node *rli_route_by_key(const struct rli_voter *voter, const 
     return rli_voter_route(voter, key.text, key.length);
 }
 
-RLI_COLD struct rli_name rli_round_key(const struct rli_round *round, uint32_t node)
+struct rli_name rli_round_key(const struct rli_round *round, uint32_t node)
 {
     const char *key = round->rounds->env->fence_record;
 
@@ -161,7 +161,7 @@ RLI_COLD struct rli_name rli_round_key(const struct rli_round *round, uint32_t n
     return (struct rli_name){key, key ? strlen(key) : 0};
 }
 
-RLI_COLD static struct rli_node *route_by_key(const struct rli_round *round, uint32_t node)
+RLI_HOT static struct rli_node *route_by_key(const struct rli_round *round, uint32_t node)
 {
     struct rli_name key = rli_round_key(round, node);
 
@@ -175,7 +175,7 @@ static struct rli_node *new_route(const struct rli_round *round, uint32_t node)
     return only ? only : route_by_key(round, node);
 }
 
-/* The connection of the round's request to that voter: once a request is made, only its topology routes it again. */
+/* The connection of the round's request to that voter: once a request is put, only its topology routes it again. */
 static struct rli_node *route_of(const struct rli_round *round, uint32_t node)
 {
     struct rli_node *route = round->requests[node].route;
@@ -247,9 +247,10 @@ static rli_span full_life(const struct rli_slot *slot)
 struct rli_request *rli_round_request(struct rli_round *round, uint32_t node, rli_instant deadline)
 {
     struct rli_request *request = &round->requests[node];
+    struct rli_node *route = route_of(round, node);
 
     *request = (struct rli_request){.owner = round,
-                                    .route = new_route(round, node),
+                                    .route = route,
                                     .node = (uint8_t)node,
                                     .intent = (uint8_t)intent_of(round),
                                     .creates = rli_creates(round->kind),
@@ -284,7 +285,7 @@ bool rli_round_disowns(const struct rli_round *round, const struct rli_slot *slo
     return rli_node_disowns_keys(route_of(round, node)) && rli_round_doubts(round, slot, node);
 }
 
-RLI_COLD uint32_t rli_round_server(const struct rli_round *round, uint32_t node)
+RLI_HOT uint32_t rli_round_server(const struct rli_round *round, uint32_t node)
 {
     return rli_node_serial(route_of(round, node));
 }
@@ -498,13 +499,13 @@ void rli_round_sent(struct rli_round *round, uint32_t node, rli_instant now)
 }
 
 /* Is the request for a lock that this voter's topology cannot keep? */
-RLI_COLD static bool is_unfit(const struct rli_round *round, uint32_t node, struct rli_answer *ret)
+RLI_HOT static bool is_unfit(const struct rli_round *round, uint32_t node, struct rli_answer *ret)
 {
     const struct rli_topology *topology = round->rounds->voters[node].topology;
     const rl_lock *lock = round->slots->lock;
     const char *why = NULL;
 
-    if (!topology->together || !rli_kind_is(round->kind, RLI_ACQUIRES))
+    if (!topology->together)
         return false;
     struct rli_name first = rli_lock_first_key(lock);
     uint32_t count = rli_lock_type(lock)->several_names ? rli_keys_count(rli_lock_key(lock)) : 1;
@@ -533,7 +534,7 @@ bool rli_round_refuses(const struct rli_round *round, uint32_t node, rli_instant
     bool needed = lock && lock->mode == RLI_FENCE_NODE && node == rounds->env->fence_node && !rli_kind_is(round->kind, RLI_CLEANS);
     const struct rli_node *route = route_of(round, node);
 
-    if (!rounds->voters[node].only && is_unfit(round, node, ret))
+    if (!rounds->voters[node].only && rli_kind_is(round->kind, RLI_ACQUIRES) && is_unfit(round, node, ret))
         return true;
     if (rli_node_refuses(route, rli_kind_is(round->kind, RLI_CLEANS), touched, needed, now, ret))
         return true;
@@ -566,6 +567,7 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         if (!(mask & rli_bit(i)))
             continue;
         rli_voter_refresh(&rounds->voters[i], false, now);
+        round->requests[i].route = new_route(round, i);
         if (!rli_round_refuses(round, i, now, &why)) {
             struct rli_request *request = rli_round_request(round, i, deadline);
             if (rli_node_send(request->route, request, alike & rli_bit(i) ? bytes : NULL, size, now)) {

@@ -128,7 +128,7 @@ static bool needs_poll(const struct rli_round *round, const struct rli_answer *a
            (rli_creates(round->kind) || round->kind == RLI_MINT || round->kind == RLI_CONFIRM || round->kind == RLI_VOUCH);
 }
 
-RLI_COLD static void confirmed(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now)
+static void confirmed(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now)
 {
     struct rli_round *round = rli_round_of(request);
 
@@ -137,8 +137,8 @@ RLI_COLD static void confirmed(struct rli_request *request, struct rli_answer *a
 }
 
 /* A voter with several servers: the one that answered must still be the primary (T2), and must have been for a second (T4). */
-RLI_COLD static void vote_if_confirmed(struct rli_request *request, struct rli_answer *answer, const int64_t *values,
-                                       rli_instant now)
+RLI_HOT static void vote_if_confirmed(struct rli_request *request, struct rli_answer *answer, const int64_t *values,
+                                      rli_instant now)
 {
     struct rli_round *round = rli_round_of(request);
     struct rli_voter *voter = &round->rounds->voters[request->node];
@@ -485,7 +485,7 @@ static void ready(void *owner, uint32_t node, rli_instant now)
     rli_debts_deliver(&engine->debts[node], now);
 }
 
-static const char *key(const struct rli_request *request, size_t *ret_len)
+RLI_HOT static const char *key(const struct rli_request *request, size_t *ret_len)
 {
     struct rli_name name = rli_round_key(rli_round_of(request), request->node);
 

@@ -171,7 +171,7 @@ static void handle_ready(struct rli_poll *poll, const struct pollfd *fds, uint32
 }
 
 /* Of a single voter's several nodes: the primary that owes an answer, if nothing is expected from any other. Else NULL. */
-RLI_COLD static struct rli_node *only_busy_node(const struct rli_poll *poll)
+RLI_HOT static struct rli_node *only_busy_node(const struct rli_poll *poll)
 {
     struct rli_node *busy = NULL;
 

@@ -3,6 +3,7 @@
 #include "proto/hash_slot.h"
 
 #include "core/slot_map.h"
+#include "os/hot.h"
 
 #include <string.h>
 
@@ -31,7 +32,7 @@ static size_t find_tag(const char *key, size_t key_len, const char **ret_tag)
     return (size_t)(close - open) - 1;
 }
 
-uint16_t rli_hash_slot(const char *key, size_t key_len)
+RLI_HOT uint16_t rli_hash_slot(const char *key, size_t key_len)
 {
     const char *tag = NULL;
     size_t tag_len = find_tag(key, key_len, &tag);

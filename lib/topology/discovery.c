@@ -73,7 +73,7 @@ static bool is_stale(const struct rli_discovery *d, rli_instant now)
     return now >= rli_add(d->sources.majority_started, poll_refresh);
 }
 
-struct rli_node *rli_discovery_route(const struct rli_voter *voter, const char *key, size_t key_len)
+RLI_HOT struct rli_node *rli_discovery_route(const struct rli_voter *voter, const char *key, size_t key_len)
 {
     const struct rli_discovery *d = voter->state;
     const struct rli_sources *sources = &d->sources;
@@ -106,21 +106,25 @@ bool rli_discovery_survey(struct rli_voter *voter, rli_instant since)
     return rli_sources_survey(&d->sources, since, &voter->survey);
 }
 
-static void schedule(struct rli_discovery *d)
+RLI_COLD static void schedule(struct rli_discovery *d)
 {
     rli_instant at = rli_min(rli_sources_deadline(&d->sources), rli_min(d->retry_at, d->settles_at));
 
     d->unrouted->expires = rli_min(at, d->held_until);
 }
 
-void rli_discovery_refresh(struct rli_voter *voter, bool suspect, rli_instant now)
+RLI_COLD static void want_poll(struct rli_discovery *d, rli_instant now)
+{
+    rli_sources_want(&d->sources, now);
+    schedule(d);
+}
+
+RLI_HOT void rli_discovery_refresh(struct rli_voter *voter, bool suspect, rli_instant now)
 {
     struct rli_discovery *d = voter->state;
 
-    if (!suspect && (!is_stale(d, now) || d->sources.running))
-        return;
-    rli_sources_want(&d->sources, now);
-    schedule(d);
+    if (suspect || (is_stale(d, now) && !d->sources.running))
+        want_poll(d, now);
 }
 
 /* ---- Requests that wait ---------------------------------------------------------------------- */
@@ -198,7 +202,7 @@ static enum verdict judge(const struct rli_discovery *d, const struct rli_reques
     return named ? CONFIRMED : UNDECIDED;
 }
 
-static void discard_reply(struct rli_discovery *d, struct rli_request *request, rli_instant now)
+RLI_COLD static void discard_reply(struct rli_discovery *d, struct rli_request *request, rli_instant now)
 {
     static const char words[] = "the server that answered is no longer the primary";
     struct rli_answer why = rli_answer_lost(RL_NODE_NO_ANSWER, 0);
@@ -213,8 +217,8 @@ static void discard_reply(struct rli_discovery *d, struct rli_request *request, 
     engine_sink(d)->lost(request, &why, now);
 }
 
-static bool hold(struct rli_discovery *d, struct rli_request *request, const struct rli_answer *answer, const int64_t *values,
-                 uint32_t value_count, rli_instant now)
+RLI_COLD static bool hold(struct rli_discovery *d, struct rli_request *request, const struct rli_answer *answer,
+                          const int64_t *values, uint32_t value_count, rli_instant now)
 {
     struct rli_held_reply *held = rli_calloc(sizeof *held + value_count * sizeof *values);
 
@@ -242,8 +246,8 @@ static void watch_settling(struct rli_discovery *d, const struct rli_node *node,
     }
 }
 
-bool rli_discovery_holds_back(struct rli_voter *voter, struct rli_request *request, const struct rli_answer *answer,
-                              const int64_t *values, uint32_t value_count)
+RLI_HOT bool rli_discovery_holds_back(struct rli_voter *voter, struct rli_request *request, const struct rli_answer *answer,
+                                      const int64_t *values, uint32_t value_count)
 {
     struct rli_discovery *d = voter->state;
     rli_instant now = rli_now(); /* the driver's time may be from before a pause, and so from before the reply */
@@ -258,7 +262,7 @@ bool rli_discovery_holds_back(struct rli_voter *voter, struct rli_request *reque
         struct rli_answer why = rli_answer_lost(RL_NODE_NO_ANSWER, ENOMEM);
         engine_sink(d)->lost(request, &why, now);
     } else if (!d->sources.running) {
-        rli_sources_want(&d->sources, now);
+        want_poll(d, now);
     }
     schedule(d);
     return true;
@@ -599,13 +603,13 @@ static bool build(const struct rli_request *request, struct rli_command *ret)
     return engine_sink(discovery_of(request))->build(request, ret);
 }
 
-static void sent(struct rli_request *request, rli_instant now)
+RLI_HOT static void sent(struct rli_request *request, rli_instant now)
 {
     engine_sink(discovery_of(request))->sent(request, now);
 }
 
 /* T6: a redirect only says "not executed". Its address is never read. */
-static void answered(struct rli_request *request, const struct rli_reply *reply, rli_instant now)
+RLI_HOT static void answered(struct rli_request *request, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_discovery *d = discovery_of(request);
 
@@ -652,7 +656,7 @@ static void lost(struct rli_request *request, const struct rli_answer *why, rli_
     engine_sink(d)->lost(request, &answer, now);
 }
 
-static void proved(struct rli_request *request, bool good, rli_instant now)
+RLI_HOT static void proved(struct rli_request *request, bool good, rli_instant now)
 {
     engine_sink(discovery_of(request))->proved(request, good, now);
 }
