@@ -750,17 +750,18 @@ RLI_COLD static void record_step(struct rli_node *node, rli_instant now)
     enrol(node, &old, false, now);
 }
 
-/* It takes locks, and the canary belongs to another server of its cluster. MOVED alone does not tell: a replica says that, too. */
+/* A plain URL names a cluster node that redirects the canary and has never shown one. That is no data loss. */
 RLI_COLD static bool is_elsewhere(const struct rli_node *node, const struct rli_reply *reply)
 {
-    return !node->role && rli_is_moved(reply) && node->trust.granted.first && !was_met(node);
+    return !node->role && rli_is_moved(reply) && !was_met(node);
 }
 
-/* The canary could not be written there either, so another MOVED is no news. Without a canary no grant counts. */
-RLI_COLD static bool is_still_elsewhere(const struct rli_node *node, const struct rli_reply *reply)
+/* Only a grant shows that the server has to do without a canary: a replica redirects it too, and may be promoted. */
+RLI_COLD static void note_elsewhere(struct rli_trusted *trust)
 {
-    return !node->role && rli_is_moved(reply) && !node->trust.granted.first && !was_met(node) && !node->trust.unmarked &&
-           node->trust.memory.age == RLI_NEVER;
+    trust->blind |= trust->granted.first != NULL;
+    trust->unmarked = trust->bare = false;
+    trust->memory.age = RLI_NEVER;
 }
 
 /* Its user may have got the rights by now. Writing the canary needs more of them: the answer to that decides. */
@@ -788,15 +789,14 @@ bool rli_node_check_canary(struct rli_node *node, const struct rli_request *chec
 {
     bool known = reply->type == RLI_BULK && rli_canary_is(&node->trust.canary, reply->text, reply->text_len);
     bool good = known && !node->trust.untimed;
-
-    bool redirected = !known && (is_redirected(node, check, reply, now) || is_still_elsewhere(node, reply));
+    bool redirected = !known && is_redirected(node, check, reply, now);
 
     if (redirected) {
         /* Nothing was learnt, and nothing is proved. */
     } else if (node->trust.blind && !node->trust.granted.first) {
         try_to_see(node, reply, now);
     } else if (!known && is_elsewhere(node, reply)) {
-        node->trust.blind = true;
+        note_elsewhere(&node->trust);
         good = !rli_node_is_watched(node);
     } else if (node->trust.unmarked && reply->type == RLI_NIL) {
         is_still_unmarked(node, now);

@@ -283,6 +283,20 @@ static void redirects_alone_are_no_loss(void **state)
     ts_proxy_stop(proxy);
 }
 
+/* A read writes no canary, so the client still suspects a data loss when it first asks for a lock. */
+static void a_redirect_ends_the_doubt_of_a_reader(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(P1);
+    rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
+    (void)state;
+    ts_proxy_answer(proxy, "GET", -1, "-MOVED 1 127.0.0.1:1\r\n");
+    ts_proxy_answer(proxy, "EVAL", -1, "-MOVED 1 127.0.0.1:1\r\n");
+    (void)!rl_inspect(client, "job", 3, NULL);
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_OK);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
 /* A client that only looks, or only has data there, comes first after a loss and takes the server for new. */
 static void a_newcomer_vouches_for_nothing(void **state)
 {
@@ -493,6 +507,7 @@ int main(void)
         REAL_TEST(scripts_of_the_queue_read_it),
         REAL_TEST(scripts_tell_of_a_loss),
         REAL_TEST(redirects_alone_are_no_loss),
+        REAL_TEST(a_redirect_ends_the_doubt_of_a_reader),
         REAL_TEST(scripts_leave_the_reservations_of_others),
         REAL_TEST(scripts_tell_of_a_loss_on_any_server),
         REAL_TEST(where_scripts_cannot_read_it),
