@@ -364,13 +364,14 @@ static void with_work(struct bench *bench, struct nodes *nodes, double of_two)
 {
     const struct scene scene = {.count = 16, .clients = 16, .hold_ms = HOLD_MS};
     struct outcome outcome = contention_case(bench, nodes, &scene);
-    double of_ring = ring_limit(bench, nodes, &scene), goal = nodes->count == 1 ? 0.93 : 0.88;
-    report_goal(&bench->report, "P8", AT_LEAST, goal, NO_GATE, outcome.taken * HOLD_MS / 1000,
+    double of_ring = ring_limit(bench, nodes, &scene);
+    report_goal(&bench->report, "P8", AT_LEAST, nodes->count == 1 ? 0.93 : 0.88, NO_GATE, outcome.taken * HOLD_MS / 1000,
                 "N=%d, 16 clients, 5 ms hold: share of ideal", nodes->count);
-    report_goal(&bench->report, "P8", AT_LEAST, goal, NO_GATE, of_ring * HOLD_MS / 1000,
-                "N=%d, 16 clients, 5 ms hold: the raw ring's share of ideal", nodes->count);
-    report_goal(&bench->report, "P8", AT_LEAST, goal, NO_GATE, outcome.taken / of_ring,
-                "N=%d, 16 clients, 5 ms hold: locks/s, by the raw ring", nodes->count);
+    char label[96];
+    snprintf(label, sizeof label, "N=%d, 16 clients, 5 ms hold", nodes->count);
+    printf("\n");
+    report_figure(&bench->report, "contention", label, "limit: raw ring, share of ideal", of_ring * HOLD_MS / 1000, "");
+    report_figure(&bench->report, "contention", label, "locks/s, by the raw ring", outcome.taken / of_ring, "");
     if (bench->quick)
         return;
     outcome = contention_case(bench, nodes, &(struct scene){.count = 256, .clients = 16, .hold_ms = HOLD_MS});
