@@ -172,6 +172,8 @@ static void run_callbacks(rl_async *async)
     run_elections(async);
     while ((op = done) && !async->freeing) {
         done = op->async.next_done;
+        if (done)
+            rli_op_prefetch(done, async->base.env.terms.nodes);
         tell(async, op);
     }
     while (async->parted && !async->freeing)

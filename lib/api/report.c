@@ -150,9 +150,13 @@ static const char *read_mode(const char *text, struct holder *ret)
 /* From "<id> <label>", or "<id> <token>" with the label behind the token's first colon. */
 static void copy_holder(const struct rli_result *result, struct holder *ret)
 {
-    ret->count = 1;
+    ret->count = 0;
     ret->permit = -1;
     ret->shared = false;
+    ret->id[0] = ret->token[0] = ret->label[0] = '\0';
+    if (!result->holder)
+        return;
+    ret->count = 1;
     const char *text = read_mode(result->holder, ret);
     const char *rest = text && strlen(text) > ID_DIGITS ? text + ID_DIGITS + 1 : NULL;
 

@@ -50,8 +50,9 @@ struct rli_op {
     bool repairs;               /* it only reads, but records a data loss that it finds (R3) */
     bool no_wait;               /* at its deadline, requests that were sent stay pending */
     bool finished;
-    bool sent_off;  /* callback front: a turn of the loop has sent what it began with */
-    rli_span grace; /* ... and so much later than it was begun: it has that much more time */
+    bool has_former; /* the second half of `results` is in use */
+    bool sent_off;   /* callback front: a turn of the loop has sent what it began with */
+    rli_span grace;  /* ... and so much later than it was begun: it has that much more time */
     rli_instant begun;
     uint32_t attempts; /* acquire: how often it has asked for its lock */
     int status;
@@ -84,6 +85,12 @@ struct rli_op {
 static inline struct rli_op *rli_op_in_line(const struct rli_in_line *line)
 {
     return line ? (struct rli_op *)(uintptr_t)((const char *)line - offsetof(struct rli_op, line)) : NULL;
+}
+
+/* Among thousands of operations, the next one is in no cache. */
+static inline void rli_op_prefetch(const struct rli_op *op, uint32_t nodes)
+{
+    rli_prefetch(op, sizeof *op + nodes * sizeof *op->results);
 }
 
 /* Timed work of a layer above the engine, which the engine's driver runs along with the operations. */

@@ -244,28 +244,43 @@ static rli_span full_life(const struct rli_slot *slot)
     return rli_max(slot->ttl, slot->lock->ttl) + rli_lock_delay(slot->lock);
 }
 
-struct rli_request *rli_round_request(struct rli_round *round, uint32_t node, rli_instant deadline)
+/* What the round's requests to all voters have in common. */
+static struct rli_request common_request(struct rli_round *round, rli_instant deadline)
+{
+    rli_span life = life_of(round);
+
+    return (struct rli_request){.owner = round,
+                                .intent = (uint8_t)intent_of(round),
+                                .creates = rli_creates(round->kind),
+                                .extends = rli_kind_is(round->kind, RLI_EXTENDS),
+                                .cleans = rli_kind_is(round->kind, RLI_CLEANS),
+                                .proves = may_prove(round) && life,
+                                .listens = rli_kind_is(round->kind, RLI_LISTENS) && !(round->ticket && round->ticket->lasts),
+                                .sent = RLI_GONE,
+                                .deadline = deadline,
+                                .life = life,
+                                .whole_script = round->whole_script};
+}
+
+static struct rli_request *open_request(struct rli_round *round, uint32_t node, const struct rli_request *common)
 {
     struct rli_request *request = &round->requests[node];
     struct rli_node *route = route_of(round, node);
 
-    *request = (struct rli_request){.owner = round,
-                                    .route = route,
-                                    .node = (uint8_t)node,
-                                    .intent = (uint8_t)intent_of(round),
-                                    .creates = rli_creates(round->kind),
-                                    .extends = rli_kind_is(round->kind, RLI_EXTENDS),
-                                    .cleans = rli_kind_is(round->kind, RLI_CLEANS),
-                                    .listens = rli_kind_is(round->kind, RLI_LISTENS) && !(round->ticket && round->ticket->lasts),
-                                    .sent = RLI_GONE,
-                                    .deadline = deadline,
-                                    .life = life_of(round),
-                                    .whole_script = round->whole_script};
+    *request = *common;
+    request->route = route;
+    request->node = (uint8_t)node;
     if (request->intent >= RLI_INTENT_EXTEND)
-        rli_node_note_life(request->route, full_life(round->slots));
-    request->proves = may_prove(round) && request->life;
+        rli_node_note_life(route, full_life(round->slots));
     round->open |= rli_bit(node);
     return request;
+}
+
+struct rli_request *rli_round_request(struct rli_round *round, uint32_t node, rli_instant deadline)
+{
+    struct rli_request common = common_request(round, deadline);
+
+    return open_request(round, node, &common);
 }
 
 bool rli_round_doubts(const struct rli_round *round, const struct rli_slot *slot, uint32_t node)
@@ -562,6 +577,8 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         size = rli_format(&command, bytes, sizeof bytes);
     if (size > sizeof bytes)
         alike = 0;
+    const struct rli_request common = common_request(round, deadline);
+
     rli_voters_find_needed(rounds->voters, now);
     for (uint32_t i = 0; i < rounds->env->terms.nodes; i++) {
         if (!(mask & rli_bit(i)))
@@ -569,7 +586,7 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         rli_voter_refresh(&rounds->voters[i], false, now);
         round->requests[i].route = new_route(round, i);
         if (!rli_round_refuses(round, i, now, &why)) {
-            struct rli_request *request = rli_round_request(round, i, deadline);
+            struct rli_request *request = open_request(round, i, &common);
             if (rli_node_send(request->route, request, alike & rli_bit(i) ? bytes : NULL, size, now)) {
                 round->waits |= request->state == RLI_REQUEST_WAITING;
                 continue;

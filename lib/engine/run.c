@@ -73,7 +73,7 @@ void rli_op_free(struct rli_op *op)
     struct rli_engine *engine = op->engine;
 
     assert((op->finished || !op->link) && !op->timer.place && !op->line.crowd && !op->ticket);
-    for (uint32_t i = 0; i < 2 * engine->env->terms.nodes; i++)
+    for (uint32_t i = 0; i < (op->has_former ? 2 : 1) * engine->env->terms.nodes; i++)
         rli_result_clear(&op->results[i], 0);
     if (op->lock)
         rli_lock_unref(op->lock);

@@ -115,6 +115,7 @@ RLI_COLD static void keep_results(struct rli_op *op)
 {
     uint32_t nodes = op->engine->env->terms.nodes;
 
+    op->has_former = true;
     for (uint32_t i = 0; i < nodes; i++)
         rli_result_move(&op->results[nodes + i], &op->results[i]);
 }
