@@ -34,7 +34,7 @@ stages=(
     'fleet      ci    waits     600 other lock libraries contend with this one'
     'debian13   all   waits    2000 the functional tests in a Debian 13 root, on redis and on valkey'
     'builds     ci    computes 1600 gcc and clang, warnings as errors; rules, format, headers, symbols; install; programs outside the tree'
-    'lint       ci    computes  900 clang-tidy, shellcheck, luacheck, ruff, mypy and go vet on new code (CI: a shorter path analysis)'
+    'lint       ci    computes 2400 clang-tidy, shellcheck, luacheck, ruff, mypy and go vet on new code (CI: a shorter path analysis)'
     'exhaustive ci    computes  900 the unit tests that search every order of events'
     'sim        ci    computes 2700 30,000 simulated worlds in which what can go wrong does (CI: 6,000)'
     'counts     ci    computes  600 commands, system calls, allocations and instructions of an uncontended lock'
