@@ -48,10 +48,10 @@ static _Noreturn void usage(const char *program, int status)
             "  Measures redlatch against the same commands sent by hand, and prints what was wanted and what was reached.\n"
             "  Exit status 1 if a gate is missed or a scenario fails.\n\n"
             "  --quick            few cases and short: finds faults, not per cents\n"
-            "  --nodes=N,N...     only the cases with so many servers\n"
+            "  --nodes=N,N...     only the cases with so many servers (--quick: 1,5)\n"
             "  --urls=URL,URL...  these servers (redis://host:port, unix:///path) instead of own ones\n"
             "  --repetitions=7    how often each ratio is taken (1 .. %d; --quick: 3)\n"
-            "  --slices=25        of %d ms, of each variant in a repetition\n"
+            "  --slices=25        of %d ms, of each variant in a repetition (--quick: 3)\n"
             "  --core=N           where client and servers run for gated figures; default: the last allowed core\n"
             "  --locks=100000     of the scenario renew (--quick: 20,000)\n"
             "  --seconds=10       ... and how long to look at them\n"
@@ -141,7 +141,9 @@ static const char *read_options(int argc, char **argv, struct bench *bench, cons
     if (!bench->effort.repetitions)
         bench->effort.repetitions = bench->quick ? 3 : 7;
     if (!bench->effort.slices)
-        bench->effort.slices = bench->quick ? 5 : 25;
+        bench->effort.slices = bench->quick ? 3 : 25;
+    if (bench->quick && !bench->counts[0])
+        bench->counts[0] = 1, bench->counts[1] = 5;
     if (!bench->locks)
         bench->locks = bench->quick ? 20000 : 100000;
     if (!bench->seconds)

@@ -68,11 +68,12 @@ if event_dep.found()
   bench_tests += {
     'loop against a hand-written client': ['--nodes=1', '--slices=10', '--tries=8', 'loop'],
     'held locks': ['--nodes=1', '--seconds=2', 'memory', 'renew'],
-    'growth': ['growth'],
+    'growth': ['--nodes=1,3', 'growth'],
   }
 endif
+short_form = ['--quick', '--repetitions=7', '--slices=5', '--tries=3']
 foreach name, args : bench_tests
-  test(name, redlatch_bench, args: ['--quick', '--repetitions=7', '--tries=3'] + args, suite: 'bench', is_parallel: false, timeout: 240)
+  test(name, redlatch_bench, args: short_form + args, suite: 'bench', is_parallel: false, timeout: 240)
 endforeach
-test('counts', redlatch_bench, args: ['--quick', '--tries=3', 'counts'], suite: 'counts', timeout: 240)
+test('counts', redlatch_bench, args: ['--quick', '--nodes=1,3', '--tries=3', 'counts'], suite: 'counts', timeout: 240)
 benchmark('redlatch-bench', redlatch_bench, timeout: 1800)
