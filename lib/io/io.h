@@ -38,6 +38,9 @@ void rli_pump_writable(struct rli_node *node, rli_instant now);
  * the call, or its descriptor could be somebody else's by then; it is closed when the call is over (S11.4). */
 void rli_pump_hold(struct rli_pump *pump);
 void rli_pump_let_go(struct rli_pump *pump);
+/* The same for a system call on one descriptor. */
+void rli_link_hold(struct rli_link *link);
+void rli_link_let_go(struct rli_link *link);
 
 /* Hands over the look-ups and connect callbacks that have ended: for when the waker was woken. */
 void rli_pump_lookups(struct rli_pump *pump, rli_instant now);

@@ -213,7 +213,7 @@ static bool lend(struct rli_link *link)
 RLI_HOT static rli_instant wait_by_reading(struct rli_poll *poll, struct rli_node *node)
 {
     pthread_mutex_t *mutex = poll->mutex;
-    const struct rli_link *link = &node->link;
+    struct rli_link *link = &node->link;
     int fd = link->fd;
     uint32_t serial = link->serial;
     char bytes[READ_SIZE];
@@ -221,11 +221,11 @@ RLI_HOT static rli_instant wait_by_reading(struct rli_poll *poll, struct rli_nod
     ssize_t n;
 
     poll->pump.lent = true;
-    rli_pump_hold(&poll->pump);
+    rli_link_hold(link);
     pthread_mutex_unlock(mutex);
     n = rli_sock_wait(fd, bytes, sizeof bytes);
     pthread_mutex_lock(mutex);
-    rli_pump_let_go(&poll->pump);
+    rli_link_let_go(link);
     poll->pump.lent = poll->driving = false;
     poll->silent = n == 0;
     now = rli_now();

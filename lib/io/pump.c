@@ -15,22 +15,28 @@ static const struct rli_servers *servers_of(const struct rli_pump *pump)
     return &pump->engine->servers;
 }
 
+void rli_link_hold(struct rli_link *link)
+{
+    link->held = link->fd;
+}
+
+void rli_link_let_go(struct rli_link *link)
+{
+    if (link->held >= 0 && link->held != link->fd)
+        rli_sock_close(link->held);
+    link->held = -1;
+}
+
 void rli_pump_hold(struct rli_pump *pump)
 {
-    for (uint32_t i = 0; i < servers_of(pump)->count; i++) {
-        struct rli_link *link = &servers_of(pump)->nodes[i]->link;
-        link->held = link->fd;
-    }
+    for (uint32_t i = 0; i < servers_of(pump)->count; i++)
+        rli_link_hold(&servers_of(pump)->nodes[i]->link);
 }
 
 void rli_pump_let_go(struct rli_pump *pump)
 {
-    for (uint32_t i = 0; i < servers_of(pump)->count; i++) {
-        struct rli_link *link = &servers_of(pump)->nodes[i]->link;
-        if (link->held >= 0 && link->held != link->fd)
-            rli_sock_close(link->held);
-        link->held = -1;
-    }
+    for (uint32_t i = 0; i < servers_of(pump)->count; i++)
+        rli_link_let_go(&servers_of(pump)->nodes[i]->link);
 }
 
 /* Is there anything to send? */

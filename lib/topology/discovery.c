@@ -44,12 +44,25 @@ static uint32_t slot_of(const struct rli_discovery *d, const char *key, size_t k
     return d->rules->slot_of && key ? d->rules->slot_of(key, key_len) : 0;
 }
 
-static uint32_t slot_of_request(const struct rli_discovery *d, const struct rli_request *request)
+/* A lock's key is needed for its request, for the reply and for its release, often with no other key in between. */
+static uint32_t cached_slot_of(struct rli_discovery *d, const char *key, size_t key_len)
+{
+    if (!d->rules->slot_of || !key || key_len > sizeof d->hashed.key)
+        return slot_of(d, key, key_len);
+    if (key_len != d->hashed.length || memcmp(key, d->hashed.key, key_len) != 0) {
+        memcpy(d->hashed.key, key, key_len);
+        d->hashed.length = (uint16_t)key_len;
+        d->hashed.slot = d->rules->slot_of(key, key_len);
+    }
+    return d->hashed.slot;
+}
+
+static uint32_t slot_of_request(struct rli_discovery *d, const struct rli_request *request)
 {
     size_t key_len = 0;
     const char *key = d->rules->slot_of ? engine_sink(d)->key(request, &key_len) : NULL;
 
-    return slot_of(d, key, key_len);
+    return cached_slot_of(d, key, key_len);
 }
 
 static struct rli_shard *owner_of(const struct rli_discovery *d, uint32_t slot)
@@ -75,7 +88,7 @@ static bool is_stale(const struct rli_discovery *d, rli_instant now)
 
 RLI_HOT struct rli_node *rli_discovery_route(const struct rli_voter *voter, const char *key, size_t key_len)
 {
-    const struct rli_discovery *d = voter->state;
+    struct rli_discovery *d = voter->state;
     const struct rli_sources *sources = &d->sources;
     const struct rli_shard *shard;
 
@@ -85,7 +98,7 @@ RLI_HOT struct rli_node *rli_discovery_route(const struct rli_voter *voter, cons
                 return d->shards[i]->node;
         return d->shard_count ? d->shards[0]->node : d->unrouted;
     }
-    shard = owner_of(d, slot_of(d, key, key_len));
+    shard = owner_of(d, cached_slot_of(d, key, key_len));
     /* A failed primary in an old map is no reason to refuse a request: the poll may name another. */
     if (!shard || (sources->running && is_stale(d, sources->started) && rli_node_out_of_reach(shard->node, sources->started)))
         return d->unrouted;
@@ -189,7 +202,7 @@ static void dispatch(struct rli_discovery *d, struct rli_poll_news news, rli_ins
 
 enum verdict { UNDECIDED, CONFIRMED, REPLACED };
 
-static enum verdict judge(const struct rli_discovery *d, const struct rli_request *request, rli_instant arrived)
+static enum verdict judge(struct rli_discovery *d, const struct rli_request *request, rli_instant arrived)
 {
     uint32_t slot = slot_of_request(d, request);
     const struct rli_shard *shard = owner_of(d, slot);

@@ -49,6 +49,10 @@ struct rli_discovery {
     rli_instant retry_at;   /* for the requests that wait */
     rli_instant settles_at; /* the end of a new primary's one-second wait (T4) */
     bool incomplete;        /* memory was short when the map was adopted */
+    struct {                /* the last key that was hashed; zeroed, it is the empty key, whose slot is 0 */
+        uint16_t slot, length;
+        char key[124];
+    } hashed;
 };
 
 bool rli_discovery_open(struct rli_voter *voter, const struct rli_discovery_rules *rules);

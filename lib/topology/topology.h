@@ -17,6 +17,7 @@ struct rli_servers {      /* all connections of a client */
     const struct rli_sink *sink; /* given to each new node, with its owner */
     void *owner;
     uint32_t count, last_serial;
+    uint32_t needed; /* the voters whose nodes are marked as needed */
     struct rli_node *nodes[RLI_MAX_CONNECTIONS];
 };
 

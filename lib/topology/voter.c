@@ -40,15 +40,18 @@ bool rli_voters_keep_together(const struct rli_voter *voters, const char *key, s
 /* A voter is away if any server on which its locks can lie is. */
 void rli_voters_find_needed(struct rli_voter *voters, rli_instant now)
 {
-    const struct rli_servers *servers = voters->servers;
+    struct rli_servers *servers = voters->servers;
     const struct rli_terms *terms = &servers->env->terms;
     uint32_t away = 0;
 
     for (uint32_t i = 0; i < servers->count; i++)
-        if (rli_node_out_of_reach(servers->nodes[i], now) && servers->nodes[i]->keeps_locks)
+        if (servers->nodes[i]->keeps_locks && rli_node_out_of_reach(servers->nodes[i], now))
             away |= rli_bit(servers->nodes[i]->voter);
     if (rli_count(away) <= terms->nodes - terms->quorum)
         away = 0;
+    if (!away && !servers->needed)
+        return;
+    servers->needed = away;
     for (uint32_t i = 0; i < servers->count; i++)
         servers->nodes[i]->needed = away & rli_bit(servers->nodes[i]->voter);
 }
