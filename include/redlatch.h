@@ -12,6 +12,9 @@
  * the inherited ones alone; their memory is not freed.
  * Signals: the library installs no handler, raises no signal (also no SIGPIPE), and continues after EINTR. No call is a cancellation
  * point.
+ *
+ * This header includes its other parts: redlatch_config.h (config files, new credentials), redlatch_fault.h (why arguments were refused),
+ * redlatch_report.h (reports, rl_client_check and its findings) and redlatch_inspect.h (who holds which lock).
  */
 #ifndef REDLATCH_H
 #define REDLATCH_H
@@ -25,10 +28,10 @@ extern "C" {
 
 /* The version of this header; rl_version() is that of the library that runs. In #if use the number: major * 10000 + minor * 100 + patch.
  * GNU readline also defines RL_VERSION_MAJOR and _MINOR; if both headers are included, readline's stay. Since 0.2. */
-#define RL_VERSION_NUMBER 300
+#define RL_VERSION_NUMBER 400
 #ifndef RL_VERSION_MAJOR
 #define RL_VERSION_MAJOR 0
-#define RL_VERSION_MINOR 3
+#define RL_VERSION_MINOR 4
 #define RL_VERSION_PATCH 0
 #endif
 
@@ -286,70 +289,6 @@ RL_API void rl_request_init_sized(rl_request *request, size_t size);
 #define rl_options_init(options) rl_options_init_sized((options), sizeof *(options))
 #define rl_request_init(request) rl_request_init_sized((request), sizeof *(request))
 
-/* Reads a config file, which gives all programs and redlatch(1) the same settings. Options that the file does not name keep their values.
- *     urls = redis://10.0.0.1,redis://10.0.0.2,redis://10.0.0.3    # required
- *     prefix = "app:"
- *     fence = quorum
- *     node_timeout_ms = 250
- *     ca_file = /etc/redis/ca.crt
- * The keys are `urls` and the field names of rl_options and rl_tls; redlatch(1), FILES, has the syntax. rl_options_read_with also says
- * why a file was refused.
- *
- * set: a path, if there is a '/' in it; or a name: ~/.config/redlatch/NAME.conf, and if that is not there, /etc/redlatch/NAME.conf.
- * options: after rl_options_init.
- * buffer, size: keeps what *ret_urls and the options' pointers (prefix, tls ...) point to, passwords among it; 4096 bytes are enough for most.
- * *ret_urls: for rl_client_new, which also checks the values.
- * *ret_line: (may be NULL) on RL_E_INVALID the line that is wrong; 0: errno says what is wrong with the file (EFBIG: with `size`; ENODATA: no urls).
- *
- * Returns RL_OK or RL_E_INVALID: options are as before. Reads the file, and does no other I/O. Thread-safe. Since 0.2. */
-RL_API RL_CHECK int rl_options_read(const char *set, rl_options *options, char *buffer, size_t size, const char **ret_urls,
-                                    unsigned *ret_line);
-
-/* Why a file was refused. Written by the library on every result: rl_read_error error = {.size = sizeof error}. Since 0.3. */
-typedef struct rl_read_error {
-    size_t size;   /* growth rule as above, but written by the library: set it before the call */
-    uint32_t line; /* from 1; 0 = the file as a whole */
-    int32_t
-        sys_errno;  /* with line 0: errno of open or read, EFBIG (too large for the buffer), EILSEQ (encoding), ENODATA (no URL) */
-    char text[256]; /* line, cause and fix, such as "line 3: quorum must be a whole number ..."; never a password */
-} rl_read_error;
-
-/* Like rl_options_read, but it explains a refusal, checks the URLs, and accepts a file without `urls`.
- *
- * name, options, buffer, size: as for rl_options_read.
- * *ret_urls: the URL list, or NULL if the file has none. If ret_urls is NULL, the file's URLs are not checked.
- * error: may be NULL.
- *
- * Returns RL_OK; RL_E_INVALID or RL_E_NO_MEMORY: the options are unchanged. Reads the file, and does no other I/O. Thread-safe. Since 0.3. */
-RL_API RL_CHECK int rl_options_read_with(const char *name, rl_options *options, char *buffer, size_t size, const char **ret_urls,
-                                         rl_read_error *error);
-
-/* Reads a file of URLs, such as a mounted secret: a list as for rl_client_new, usually one URL per line, with comments after '#'.
- *
- * buffer, size: receives the checked list for rl_client_new, passwords included. The file must be smaller than size.
- * error: may be NULL.
- *
- * Returns RL_OK, RL_E_INVALID or RL_E_NO_MEMORY. Reads the file, and does no other I/O. Thread-safe. Since 0.3. */
-RL_API RL_CHECK int rl_urls_read(const char *path, char *buffer, size_t size, rl_read_error *error);
-
-/* Reads any small text file, such as a token or password, as the two calls above read theirs: UTF-16 and UTF-32 are converted to UTF-8, a
- * byte order mark is dropped, and CRLF and CR become LF. A NUL byte inside the text is refused.
- *
- * buffer, size: receives the text as a string. The file must be smaller than size; no more than that is read.
- * error: may be NULL.
- *
- * Returns RL_OK, RL_E_INVALID or RL_E_NO_MEMORY. Reads the file, and does no other I/O. Thread-safe. Since 0.3. */
-RL_API RL_CHECK int rl_text_read(const char *path, char *buffer, size_t size, rl_read_error *error);
-
-/* Parses a duration as config files and redlatch(1) accept it: "250ms", "1.5s", "5 min", "1h30m". The units are ms, s, m, h, d and w, also
- * spelled out (msec, sec, min, hr, "seconds" ...), largest first. A lone "M" is refused, since it may mean months. At most 64 bytes.
- *
- * default_unit_ms: the unit of a bare number, such as 1000 for seconds, up to a week; 0 = a unit is required.
- * *ret_ms: the duration, rounded down to milliseconds.
- *
- * Returns RL_OK or RL_E_INVALID. Thread-safe. Since 0.3. */
-RL_API RL_CHECK int rl_duration_parse(const char *text, int64_t default_unit_ms, int64_t *ret_ms);
-
 /* ---- Client ---------------------------------------------------------------------------------------------------------------- */
 
 /* Makes a client of 1 .. RL_MAX_NODES nodes. No I/O: the first call that needs a node connects to it.
@@ -384,145 +323,6 @@ RL_API RL_CHECK int rl_duration_parse(const char *text, int64_t default_unit_ms,
  * RL_E_NO_MEMORY. Thread-safe. Since 0.1. */
 RL_API RL_CHECK int rl_client_new(const char *urls, const rl_options *options, rl_client **ret_client, size_t *ret_error_at);
 
-/* What is wrong with arguments that were refused with RL_E_INVALID or RL_E_UNSUPPORTED. The numbers are part of the ABI; rl_strfault has the
- * words, which say what is allowed. */
-enum rl_fault {
-    RL_FAULT_NONE = 0,
-    /* the URLs */
-    RL_FAULT_URL_EMPTY = 1,
-    RL_FAULT_URL_NO_SCHEME = 2,
-    RL_FAULT_URL_SCHEME = 3,
-    RL_FAULT_URL_TLS = 4,
-    RL_FAULT_URL_COUNT = 5,
-    RL_FAULT_URL_TWICE = 6,
-    RL_FAULT_URL_USER = 7,
-    RL_FAULT_URL_PART = 8,
-    RL_FAULT_URL_SPACE = 9,
-    RL_FAULT_URL_BYTE = 10,
-    RL_FAULT_URL_ESCAPE = 11,
-    RL_FAULT_URL_LENGTH = 12,
-    RL_FAULT_URL_HOST = 13,
-    RL_FAULT_URL_PORT = 14,
-    RL_FAULT_URL_DB = 15,
-    RL_FAULT_URL_PATH = 16,
-    RL_FAULT_URL_QUERY = 17,
-    /* either struct */
-    RL_FAULT_SIZE = 18,
-    RL_FAULT_NEWER = 19,
-    RL_FAULT_QUEUE = 20,
-    RL_FAULT_FENCE = 21,
-    /* the options */
-    RL_FAULT_PREFIX = 22,
-    RL_FAULT_CLIENT_NAME = 23,
-    RL_FAULT_NODE_TIMEOUT = 24,
-    RL_FAULT_CLEANUP_TIMEOUT = 25,
-    RL_FAULT_RETRY = 26,
-    RL_FAULT_MIN_VALIDITY = 27,
-    RL_FAULT_DRIFT = 28,
-    RL_FAULT_QUORUM = 29,
-    RL_FAULT_FENCE_NODE = 30,
-    RL_FAULT_RENEW_BATCH = 31,
-    RL_FAULT_PATH_TIMEOUT = 32,
-    /* the request */
-    RL_FAULT_NAME = 33,
-    RL_FAULT_NAME_KEPT = 34,
-    RL_FAULT_TTL = 35,
-    RL_FAULT_TTL_DRIFT = 36,
-    RL_FAULT_WAIT = 37,
-    RL_FAULT_LABEL = 38,
-    RL_FAULT_FAIL_FAST = 39,
-    RL_FAULT_RENEW = 40,
-    RL_FAULT_RENEW_TTL = 41,
-    RL_FAULT_RENEW_LIMITS = 42,
-    /* rl_tls */
-    RL_FAULT_TLS = 43,
-    RL_FAULT_TLS_CA = 44,
-    RL_FAULT_TLS_CERT = 45,
-    RL_FAULT_TLS_KEY = 46,
-    /* the options of waiting */
-    RL_FAULT_RESERVE = 47,
-    RL_FAULT_CHECK = 48,
-    RL_FAULT_LOCK_DELAY = 49,
-    RL_FAULT_TRUST = 50,
-    RL_FAULT_MAX_TTL = 51,
-    /* rl_acquire_all */
-    RL_FAULT_NAMES = 52,
-    /* counting by groups */
-    RL_FAULT_GROUPS = 53,
-    RL_FAULT_GROUP = 54,
-    /* the way to the servers */
-    RL_FAULT_PROXY = 55,
-    /* the URLs; since 0.3 */
-    RL_FAULT_URL_SEPARATOR = 56,
-    RL_FAULT_URL_QUOTE = 57,
-    RL_FAULT_URL_AT = 58,
-    RL_FAULT_URL_VALUE = 59,
-    RL_FAULT_URL_CONFLICT = 60,
-    RL_FAULT_URL_PLAIN = 61,
-    RL_FAULT_URL_TLS_CONFLICT = 62,
-    RL_FAULT_URL_SENTINEL = 63,
-    /* rl_election_options; since 0.3 */
-    RL_FAULT_LEASE = 64,
-    RL_FAULT_LEASE_FIT = 65,
-    RL_FAULT_STOP = 66,
-    RL_FAULT_ABORT = 67,
-    RL_FAULT_ELECTION_TIME = 68,
-    RL_FAULT_ELECTION_RETRY = 69,
-    RL_FAULT_ELECTION_VALUE = 70,
-    RL_FAULT_ELECTION_FENCE = 71,
-    RL_FAULT_CAMPAIGN = 72,
-    /* Sentinel and Cluster; since 0.3 */
-    RL_FAULT_URL_HOSTS = 73,
-    RL_FAULT_URL_PROXY = 74,
-    RL_FAULT_CLUSTER_DB = 75,
-    RL_FAULT_CLUSTER_PREFIX = 76,
-    RL_FAULT_CLUSTER_NAME = 77,
-    /* read locks and semaphores; since 0.3 */
-    RL_FAULT_PERMITS = 78,
-    RL_FAULT_NAMES_SHARED = 79,
-    RL_FAULT_READ_LOCK = 80
-};
-
-/* Looks at the arguments of rl_client_new or rl_async_open, and of an acquisition if request is not NULL, and says what is wrong with them:
- *     if (rl_client_new(urls, NULL, &client, &at))
- *         fprintf(stderr, "URLs, character %zu: %s\n", at + 1, rl_strfault(rl_find_fault(urls, NULL, NULL, NULL)));
- * *ret_at: (may be NULL) as *ret_error_at of rl_client_new. The report of a refused rl_acquire_with has these words, too.
- *
- * Returns enum rl_fault, the first that it finds; RL_FAULT_NONE also if there is no memory. Asks no server; where a URL is rediss://, it
- * reads the files of options->tls. Thread-safe. Since 0.2. */
-RL_API int rl_find_fault(const char *urls, const rl_options *options, const rl_request *request, size_t *ret_at);
-
-/* Gives all nodes another user and password, for services whose tokens expire. New connections log in with them; an open one does in front
- * of its next request. If the server refuses them there, the connection goes on as before, until it owes no answer, and is then made anew;
- * the calls after that fail with RL_E_AUTH.
- *
- * user: NULL: the server's default user. password: NULL (user is NULL, too): new connections do not log in. Copied; the old ones are wiped
- *     from memory, as all are by rl_client_free. Each at most 65536 bytes.
- *
- * Returns RL_OK; RL_E_INVALID (NULL client, a user without a password, an empty or too long one) or RL_E_NO_MEMORY: the old ones stay;
- * RL_E_FORKED. No I/O but on a connection in the making, which begins anew. Any thread. Since 0.2. */
-RL_API RL_CHECK int rl_client_set_credentials(rl_client *client, const char *user, const char *password);
-
-/* The same for one node, by its place in the URLs, from 0: for servers that do not have the same users. Since 0.2. */
-RL_API RL_CHECK int rl_client_set_node_credentials(rl_client *client, size_t node, const char *user, const char *password);
-
-/* Takes new users and passwords from a URL list, typically one that rl_urls_read has just read again. Each node gets those of the URL
- * with its address, as by rl_client_set_node_credentials. Nodes whose credentials are the same, or that the list does not name, are left
- * alone, and URLs of other servers are ignored: the set of nodes never changes. This is the only call that changes sentinel_username and
- * sentinel_password.
- *
- * *ret_changed: (may be NULL) how many nodes got new credentials.
- *
- * Returns RL_OK; RL_E_INVALID (NULL, or a malformed list); RL_E_NO_MEMORY: some nodes may have changed; RL_E_FORKED. Any thread.
- * Since 0.3. */
-RL_API RL_CHECK int rl_client_update_credentials(rl_client *client, const char *urls, size_t *ret_changed);
-
-/* Reads certificates and keys again, or other ones, for the connections to come; open ones stay. tls: as in rl_options.
- *
- * Returns RL_OK; RL_E_INVALID (NULL client, none of its URLs is rediss://, a file that cannot be used), RL_E_UNSUPPORTED (a field of a
- * newer header) or RL_E_NO_MEMORY: what there was stays; RL_E_FORKED. Reads files, and does no other I/O. Any thread. Since 0.2. */
-RL_API RL_CHECK int rl_client_reload_tls(rl_client *client, const rl_tls *tls);
-
 /* Closes the connections and frees the client; NULL is fine. No other call on the client or its handles may be running.
  * Locks still held stay on the servers until their leases end. Handles may outlive it: rl_extend and rl_release then answer
  * RL_E_CLOSED without I/O, and the memory goes with the last of them.
@@ -546,33 +346,6 @@ RL_API void rl_client_stop(rl_client *client);
 RL_API RL_CHECK int rl_cancel_new(rl_client *client, rl_cancel **ret_cancel);
 RL_API void rl_cancel_set(rl_cancel *cancel);
 RL_API void rl_cancel_free(rl_cancel *cancel);
-
-/* Asks every node whether locks will work there: connects, authenticates, and runs each command the library needs on a probe key
- * of its own (prefix + "redlatch-check:" + random). The key is deleted at the end, or expires after 4 * node_timeout_ms and two seconds.
- * Call it when your program starts: it finds, for example, a user who may SET but not EVALSHA, or two URLs that lead to one server,
- * before the first lock does. It also tries a script call with two keys: a node that refuses it (CROSSSLOT) works, but its locks are
- * renewed one by one. It starts the grace period of a node that has lost its data, but writes no canary where all nodes look new.
- *
- * report: (may be NULL) what each node said; a node without a problem has RL_NODE_YES. Unless the queue is off, its text says why waiters poll there, if
- *     they do ("waiters poll: no HELLO"). Where 3 round trips take longer than node_timeout_ms, the text says so: there a lost connection may
- *     not come back. Use a longer node_timeout_ms.
- *
- * With a Sentinel or Cluster URL it first waits up to node_timeout_ms + 100 ms for all Sentinels or primaries to answer a poll. Each shard
- *     of a cluster then gets a probe of its own, one after the other, which adds to the time below. The URL's result and findings are those
- *     of its worst shard, which their `server` names. The clock's rate is checked on one shard only.
- *
- * The report also has findings (rl_report_finding) about settings that put locks at risk, the policy of eviction first. For these the servers
- *     are asked INFO, CONFIG GET and TIME; where those are refused, a finding says so.
- *
- * Returns RL_OK: at least a quorum of nodes works, and none refused us (the report names single nodes that are down); findings do not
- * change that;
- * RL_E_AUTH: a node refused our credentials or a command; RL_E_UNSUPPORTED: two URLs lead to one server, or to one and its
- * replica (each says of which it is a copy, as far as INFO tells); or, with RL_FENCE_NODE, other clients have another
- * server as fence_node (the check records its own for as long as the probe key may live, if there is no record);
- * RL_E_NO_QUORUM: fewer than a quorum work; RL_E_INVALID (NULL client); RL_E_NO_MEMORY; RL_E_FORKED. Each is a matter for
- * the operator. Commands that the library can do without (SCRIPT LOAD, CLIENT ...) are not tried. If INFO is denied or renamed, two URLs
- * of one server are not noticed. Blocks for at most 4 * node_timeout_ms (5 with RL_FENCE_NODE). Thread-safe. Since 0.1. */
-RL_API RL_CHECK int rl_client_check(rl_client *client, rl_report *report);
 
 /* Says that no lock is held on these servers, so that they need not wait until all that they may have forgotten have ended: after a restart of
  * all of them, or with new ones under RL_TRUST_STRICT. If a lock is held all the same, it may then be granted twice. Other clients notice it
@@ -817,34 +590,6 @@ RL_API RL_CHECK int rl_lock_import(rl_client *client, const void *name, size_t n
 RL_API RL_CHECK int rl_lock_import_with(rl_client *client, const rl_request *request, const char *token, int64_t fence,
                                         rl_report *report, rl_lock **ret_lock);
 
-/* Who holds the lock? Asks all nodes, and changes nothing: one round trip. Not for deciding whether to work: only rl_acquire does that.
- * A lock that the servers have forgotten looks free, also during their grace period, which the report names. This call starts none.
- *
- * name, name_len: as in rl_request. report: (may be NULL) for each node who holds it, for how long, the fencing counter, and how many
- *     clients wait (rl_node_result); one that is being passed on to a waiter says so and has no holder. rl_report_format makes it one line.
- *
- * Returns RL_OK: free, a quorum of nodes does not have it; RL_BUSY: held in any mode, or being passed on; RL_E_NO_QUORUM, RL_E_AUTH: too few nodes
- * answered, or they refused: it needs GET, PTTL, ZCARD and EVALSHA, and the keys of the lock, its counter and its queue (redlatch(7), KEYS);
- * RL_E_INVALID; RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms. Thread-safe. Since 0.2. */
-RL_API RL_CHECK int rl_inspect(rl_client *client, const void *name, size_t name_len, rl_report *report);
-
-/* Called by rl_find_locks for each lock; name lives until it returns, and need not end with NUL. */
-typedef void rl_found_cb(const void *name, size_t name_len, void *user_data);
-
-/* Finds locks on one node, a part of them with each call: a node looks through about 1,000 of its keys (by SCAN, never KEYS), in two round trips.
- * Call it until *cursor is 0 again. A lock that is held all the while is found, perhaps more than once. To find all that any quorum holds,
- * ask all nodes; rl_inspect then says who holds one. A cluster is walked shard by shard; if its shards or slots change meanwhile, a lock
- * may be missed. The result is RL_E_UNSUPPORTED if a shard's own cursor needs more than 56 bits.
- *
- * node: from 0, in the order of the URLs. pattern: for names, as in Redis: "*" finds all, "invoice-*" some; at most RL_MAX_NAME bytes.
- * cursor: *cursor is 0 at the beginning; RL_OK sets it to where the next call goes on, other results leave it. found: called before this
- *     returns, in this thread; it may call the library. Strings of others that expire are found, too, if the prefix is theirs. report: may be NULL.
- *
- * Returns RL_OK; RL_E_NO_QUORUM, RL_E_AUTH: the node did not answer, or refused: it needs SCAN, PTTL and EVALSHA; RL_E_INVALID
- * (NULL, no such node, an empty or too long pattern); RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms per round trip. Thread-safe. Since 0.2. */
-RL_API RL_CHECK int rl_find_locks(rl_client *client, size_t node, const char *pattern, uint64_t *cursor, rl_found_cb *found,
-                                  void *user_data, rl_report *report);
-
 /* ---- Writes that check the fencing token ---------------------------------------------------------------------------------------- */
 
 /* Fenced writes to Redis. For data under a key of a Redis server: these calls check the fencing token and write in one step. The highest token seen, and its
@@ -871,172 +616,6 @@ RL_API RL_CHECK int rl_fenced_begin(rl_client *store, const void *key, size_t ke
 RL_API RL_CHECK int rl_fenced_set(rl_client *store, const void *key, size_t key_len, const rl_lock *lock, const void *value,
                                   size_t value_len, rl_report *report);
 
-/* ---- Reports ---------------------------------------------------------------------------------------------------------------- */
-
-/* What one node said to one call. The numbers are part of the ABI. */
-enum rl_node_outcome {
-    RL_NODE_NOT_ASKED = 0,     /* this node was not needed */
-    RL_NODE_YES = 1,           /* granted, extended, released, or no problem */
-    RL_NODE_HELD_BY_OTHER = 2, /* the key holds another token, or is not a lock at all */
-    RL_NODE_ABSENT = 3,        /* extend, release: no such key */
-    RL_NODE_ERROR = 4,         /* an error (text), or an answer that makes no sense */
-    RL_NODE_NO_ANSWER = 5,     /* asked, but the time ran out or the connection broke (sys_errno): it may or may not have acted */
-    RL_NODE_UNREACHABLE = 6,   /* not looked up, connected or logged in; nothing was asked */
-    RL_NODE_LATE = 7,          /* has not answered an earlier request yet; nothing was asked */
-    RL_NODE_PENDING = 8,       /* asked; the others decided before it answered */
-    RL_NODE_GRACE = 9          /* it may have forgotten locks: it grants none like this one for holder_left_ms. Since 0.2 */
-};
-
-/* The likely cause of a node's failure, where the server's words do not tell it. rl_strhint has the advice. The numbers are part of the ABI.
- * Since 0.3. */
-enum rl_hint {
-    RL_HINT_NONE = 0,
-    RL_HINT_TLS_PORT = 1,       /* a plain connection was closed before any reply */
-    RL_HINT_PASSWORD = 2,       /* NOAUTH */
-    RL_HINT_CLUSTER = 3,        /* a plain URL leads to a node of a Redis Cluster that does not serve the key */
-    RL_HINT_COMMAND = 4,        /* unknown command: it is renamed, or the server is of another kind */
-    RL_HINT_SCRIPT_COMMAND = 5, /* the same, inside a script */
-    RL_HINT_ACL_KEYS = 6,       /* the user may not access a key */
-    RL_HINT_ACL_COMMAND = 7,    /* the user lacks another permission */
-    RL_HINT_SENTINEL = 8        /* a plain URL leads to a Sentinel */
-};
-
-typedef struct rl_node_result {
-    size_t size;       /* growth rule as above, but written by the library: set it before the call */
-    const char *node;  /* the URL without user and password */
-    const char *text;  /* the server's or resolver's own words, escaped and cut, without parts of the password, or "" */
-    int64_t rtt_us;    /* from the sending of the request to its answer; -1 = no reply */
-    int32_t outcome;   /* enum rl_node_outcome */
-    int32_t sys_errno; /* errno of a failed connection, ETIMEDOUT, or 0 */
-    /* What the node told of the lock: after rl_inspect, and where a call has waited for the holder. Since 0.2. */
-    const char *holder_label; /* "host:pid" of its process, or whatever its request said; "" if it has none */
-    const char *holder_id;    /* 16 hex digits, the same on all nodes and safe to show; "" if there is no holder */
-    int64_t holder_left_ms;   /* how long the key will live; -1 = not known */
-    int64_t fence;            /* the counter of its fencing tokens; 0 = none */
-    uint32_t waiting;         /* clients in its queue: one stands there for all of its waiters */
-    uint32_t reserved;        /* 0 */
-    const char *holder_token; /* for rl_lock_import; a secret: whoever has it can end the lock. "" if it is not redlatch's */
-    int32_t hint;             /* enum rl_hint. Since 0.3 */
-    uint32_t reserved2;       /* 0 */
-    /* With RL_NODE_GRACE, and after rl_inspect and rl_client_check: for how long the node's grace period has run; 0 = it has none. A lock
-     * waits for its ttl (or max_ttl_ms) minus this. It stays 1 until an acquisition or a check starts the grace period. Since 0.3. */
-    int64_t grace_elapsed_ms;
-    /* Where readers or permits hold the name, the holder_ fields describe one of them: the one that blocks the request, or else the one whose lease ends
-     * last. rl_find_holders lists all. Since 0.3. */
-    uint32_t holders;   /* how many hold it; 1 for an exclusive holder; 0 if holder_id is "" */
-    int32_t permit;     /* of that holder; -1 if it has none */
-    uint32_t shared;    /* 1 = that holder is a reader */
-    uint32_t reserved3; /* 0 */
-    /* With a Sentinel or Cluster URL: "host:port" of the primary that was asked. Otherwise, or if none is known, "". Since 0.3. */
-    const char *server;
-} rl_node_result;
-
-/* Called by rl_find_holders for each holder; the result and its strings live until it returns. */
-typedef void rl_holder_cb(const rl_node_result *holder, void *user_data);
-
-/* Lists who holds a name on one node: its readers and permits, or its exclusive holder. Each call changes nothing and returns one page,
- * ordered by id: repeat it until *cursor is 0 again. A holder that stays throughout is listed exactly once. One that is listed by fewer
- * than a quorum of nodes does not hold the name.
- *
- * node: from 0, in the order of the URLs. name, name_len: as in rl_request. cursor: *cursor is 0 at the beginning; RL_OK sets it to where the
- *     next call goes on, other results leave it. found: called before this returns, in this thread, with node, holders, permit, shared and the
- *     holder_ fields set; it may call the library, but not free the client. report: may be NULL.
- *
- * Returns RL_OK; RL_E_NO_QUORUM, RL_E_AUTH: the node did not answer, or refused; RL_E_INVALID (NULL, no such node, a wrong name);
- * RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms. Thread-safe. Since 0.3. */
-RL_API RL_CHECK int rl_find_holders(rl_client *client, size_t node, const void *name, size_t name_len, uint64_t *cursor,
-                                    rl_holder_cb *found, void *user_data, rl_report *report);
-
-/* A report to hand to calls; it is overwritten by each. Big enough for any client, so that filling it cannot fail. One thread at
- * a time. Returns RL_OK, RL_E_INVALID (NULL) or RL_E_NO_MEMORY. Free it with rl_report_free (NULL is fine). Since 0.1. */
-RL_API RL_CHECK int rl_report_new(rl_report **ret_report);
-RL_API void rl_report_free(rl_report *report);
-
-/* Number of nodes in it, in the order of the URLs: 0 before its first use, after a call that was refused (RL_E_INVALID and the
- * like), and for NULL. Since 0.1. */
-RL_API size_t rl_report_count(const rl_report *report);
-
-/* The i-th node's result. ret_result->size must be set; at most that many bytes are written. The strings live until the next call
- * that is given this report, or its end. Returns RL_OK, or RL_E_INVALID (NULL, a size of 0, i out of range). Since 0.1. */
-RL_API int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret_result);
-
-/* Time until a released lock is free. After a release: in how many milliseconds from its return the lock is surely free. 0 if a quorum confirmed it; else the time until the
- * lease has ended on the slowest allowed clock; -1 if that is not known (an imported lock: its first holder's lease may be longer). 0 for
- * other calls and for NULL. One case is not covered: the connection broke while a SET was on its way (as in a proxy), and the server's ACL
- * denies CLIENT KILL.
- * Since 0.1. */
-RL_API int64_t rl_report_free_in_ms(const rl_report *report);
-
-/* The whole report as one line for a log, the worst first and without secrets:
- *     2 of 3 servers failed: 10.0.0.2 unreachable: Connection refused; 10.0.0.3 error: READONLY You can't write ...; 10.0.0.1 agreed
- * Like snprintf it writes at most size bytes, the NUL among them, and returns the length of the whole line. buffer may be NULL if size is 0.
- * If the call was refused, the line says what is wrong with the request; for NULL, and for a new report, it is "no server was asked".
- * Since 0.2. */
-RL_API int rl_report_format(const rl_report *report, char *buffer, size_t size);
-
-/* What rl_client_check has found in the servers' settings, and in this client's for them. A finding is for the operator. It makes no call fail:
- * RL_OK stays, and a service should log it and go on. The numbers are part of the ABI. Since 0.2. */
-enum rl_severity {
-    RL_SEVERITY_NOTE = 1,    /* good to know; or something could not be looked at */
-    RL_SEVERITY_WARNING = 2, /* locks may be lost in some cases, such as a restart or a failover */
-    RL_SEVERITY_ERROR = 3    /* locks are not safe, or will soon fail */
-};
-enum rl_finding_code {
-    RL_FINDING_EVICTION = 1,       /* maxmemory-policy may remove locks */
-    RL_FINDING_EVICTED = 2,        /* keys were removed */
-    RL_FINDING_MEMORY_FULL = 3,    /* over 90 % of maxmemory is in use */
-    RL_FINDING_NOT_DURABLE = 4,    /* a restart may forget locks */
-    RL_FINDING_DISK = 5,           /* the data could not be written */
-    RL_FINDING_REPLICA = 6,        /* not a master */
-    RL_FINDING_ACTIVE_REPLICA = 7, /* KeyDB: two masters that copy each other */
-    RL_FINDING_REPLICATED = 8,     /* has replicas: after a failover locks may be forgotten */
-    RL_FINDING_CLUSTER = 9,        /* a plain URL leads to a node of a Redis Cluster */
-    RL_FINDING_CLOCK_OFFSET = 10,  /* its clock is over a second away from ours */
-    RL_FINDING_CLOCK_RATE =
-        11, /* its clock has moved against ours, between two checks of this client, by more than drift_ppm allows */
-    RL_FINDING_SAME_SERVER = 12,  /* two URLs lead to it, or to its data */
-    RL_FINDING_RENAMED = 13,      /* it does not know a command that is needed */
-    RL_FINDING_IDLE_TIMEOUT = 14, /* it ends idle connections */
-    RL_FINDING_KEEPALIVE = 15,    /* it never ends dead ones */
-    RL_FINDING_CLIENTS = 16,      /* over 80 % of maxclients are connected */
-    RL_FINDING_LOADING = 17,      /* it is still loading its data */
-    RL_FINDING_OLD = 18,          /* a version before 6 */
-    RL_FINDING_YOUNG = 19,        /* it has just started, and may have forgotten locks */
-    RL_FINDING_INFO_DENIED = 20,  /* these are refused, so that some of the above were not looked at */
-    RL_FINDING_CONFIG_DENIED = 21,
-    RL_FINDING_TIME_DENIED = 22,
-    RL_FINDING_ROUND_TRIP = 23,       /* node_timeout_ms is short for the way to it */
-    RL_FINDING_EVICTION_UNKNOWN = 24, /* INFO omits maxmemory-policy, or names an unknown one. Since 0.3 */
-    RL_FINDING_SENTINEL = 25,         /* a Sentinel, not a server. Since 0.3 */
-    /* Of Sentinel and Cluster URLs, since 0.3: */
-    RL_FINDING_UNLISTED_SENTINELS = 26, /* the service has more Sentinels than the URL lists */
-    RL_FINDING_FEW_SOURCES = 27,        /* fewer than 3 Sentinels or shards */
-    RL_FINDING_SOURCE_DOWN = 28,        /* a Sentinel, or a primary of the cluster, does not answer the poll */
-    RL_FINDING_SOURCES_DISAGREE = 29,   /* they name different primaries */
-    RL_FINDING_SLOTS_MIGRATING = 30,    /* locks in these slots may be refused */
-    RL_FINDING_SLOTS_UNSERVED = 31,     /* no majority names a primary for them */
-    RL_FINDING_TRUST_ALL = 32           /* trust is all, so a failover starts no grace period */
-};
-typedef struct rl_finding {
-    size_t size;        /* as in rl_node_result */
-    const char *node;   /* the URL without user and password; lives as long as that of rl_node_result */
-    int32_t severity;   /* enum rl_severity */
-    int32_t code;       /* enum rl_finding_code */
-    char text[160];     /* what was found */
-    char advice[160];   /* what to do */
-    const char *server; /* as in rl_node_result: the primary that the finding is about, or "". Since 0.3 */
-} rl_finding;
-
-/* How many findings the report has: 0 if it was last given to another call than rl_client_check, and for NULL. Since 0.2. */
-RL_API size_t rl_report_finding_count(const rl_report *report);
-
-/* The i-th finding, from 0; the worst come first. ret_finding->size must be set; at most that many bytes are written.
- *     rl_finding f = {.size = sizeof f};
- *     for (size_t i = 0; rl_report_finding(report, i, &f) == RL_OK; i++)
- *         fprintf(stderr, "%s: %s: %s\n", f.node, f.text, f.advice);
- * Returns RL_OK, or RL_E_INVALID (NULL, a size of 0, i out of range). Since 0.2. */
-RL_API int rl_report_finding(const rl_report *report, size_t i, rl_finding *ret_finding);
-
 /* ---- Texts ------------------------------------------------------------------------------------------------------------------ */
 
 /* Why this thread's last call failed, as one line for a log, without secrets: rl_strstatus, then the cause where one is known:
@@ -1060,10 +639,17 @@ RL_API const char *rl_strfault(int fault);
 /* The advice for an enum rl_hint: "" for RL_HINT_NONE, "unknown hint" for any other number. Static, never NULL. Since 0.3. */
 RL_API const char *rl_strhint(int hint);
 
-/* "major.minor.patch" of the library that runs, with "-dev" after it between releases. Static. Since 0.1. */
+/* "major.minor.patch" of the library that runs. Static. Since 0.1. */
 RL_API const char *rl_version(void);
 
 #ifdef __cplusplus
 }
 #endif
+
+/* Each part of this header includes redlatch.h before its own guard, so it can also be included alone. */
+#include "redlatch_config.h"
+#include "redlatch_fault.h"
+#include "redlatch_report.h"
+
+#include "redlatch_inspect.h"
 #endif

@@ -221,6 +221,10 @@ class Manual:
     date: str
     directory: Path
     known: set[str]  # every name that has a page
+    parts: set[str]  # the headers that programs get by including redlatch.h
+
+    def include_line(self, header: str) -> str:
+        return f".B #include <{'redlatch.h' if header in self.parts else header}>"
 
     def write(self, names: list[str], purpose: str, body: list[str], see_also: list[str]) -> None:
         lines = [
@@ -237,7 +241,7 @@ class Manual:
             (self.directory / f"{name}.3").write_text(f".so man3/{names[0]}.3\n", encoding="utf-8")
 
     def write_page(self, header: str, page: list[Block]) -> None:
-        synopsis = [".nf", f".B #include <{header}>"]
+        synopsis = [".nf", self.include_line(header)]
         description: list[str] = []
         results: list[str] = []
         text = ""
@@ -288,7 +292,7 @@ class Manual:
                     code = re.sub(r"^enum \{ | \};$", "", without_comments(declaration.source))
                     constants += item(code, declaration.remark)
         body = [
-            *section("SYNOPSIS", [f".B #include <{header}>"]),
+            *section("SYNOPSIS", [self.include_line(header)]),
             *section("DESCRIPTION", description),
             *section("CONSTANTS AND OPAQUE TYPES", constants),
         ]
@@ -300,11 +304,13 @@ def main() -> None:
     if len(sys.argv) < 4:
         sys.exit("usage: generate.py VERSION OUTPUT_DIRECTORY HEADER...")
     version, directory, *paths = sys.argv[1:]
-    headers = {Path(p).name: parse(Path(p).read_text(encoding="utf-8")) for p in paths}
+    texts = {Path(p).name: Path(p).read_text(encoding="utf-8") for p in paths}
+    headers = {name: parse(text) for name, text in texts.items()}
+    parts = set(re.findall(r'#include "(.*)"', texts.get("redlatch.h", "")))
     known = {d.name for blocks in headers.values() for block in blocks for d in block.named()}
     changed = os.environ.get("SOURCE_DATE_EPOCH") or max(Path(p).stat().st_mtime for p in paths)
     date = time.strftime("%Y-%m-%d", time.gmtime(float(changed)))
-    manual = Manual(version, date, Path(directory), known)
+    manual = Manual(version, date, Path(directory), known, parts)
     manual.directory.mkdir(parents=True, exist_ok=True)
     for stale in manual.directory.glob("*.3"):  # a removed function leaves no page behind
         stale.unlink()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # The package for CMake's find_package. It finds the libraries and headers from where it is, so an installed tree may be moved.
 cmake_values = {
-  'VERSION': plain_version,
+  'VERSION': version,
   'POINTER': cc.sizeof('void *').to_string(),
   'STATIC': want_shared ? 'FALSE' : 'TRUE',
   'TLS': tls_dep.found() ? ' ssl crypto' : '',

@@ -9,14 +9,13 @@ cd "$(dirname "$0")/../.."
 rm -rf "${work:?}"/*
 
 version=$(sed -nE "s/^  version: '([^']+)'.*/\1/p" meson.build)
-wanted=${version/-/\~} # 0.2.0-dev is before 0.2.0
 packaged=$(dpkg-parsechangelog -l packaging/debian/changelog -S Version)
-[ "${packaged%-*}" = "$wanted" ] || { echo "packaging/debian/changelog is of $packaged, and the sources are of $wanted"; exit 1; }
+[ "${packaged%-*}" = "$version" ] || { echo "packaging/debian/changelog is of $packaged, and the sources are of $version"; exit 1; }
 
 archive=$(packaging/archive.sh "$work")
-mv "$archive" "$work/redlatch_$wanted.orig.tar.xz"
+mv "$archive" "$work/redlatch_$version.orig.tar.xz"
 mkdir "$work/redlatch"
-tar -xf "$work/redlatch_$wanted.orig.tar.xz" -C "$work/redlatch" --strip-components 1
+tar -xf "$work/redlatch_$version.orig.tar.xz" -C "$work/redlatch" --strip-components 1
 cp -r packaging/debian "$work/redlatch/debian"
 rm "$work/redlatch/debian/build.sh"
 cd "$work/redlatch"

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+/* redlatch_inspect.h - finding locks and their holders, without changing them.
+ *
+ * This header is part of redlatch.h, whose rules about units, results, growth, threads and fork() hold here as well. */
+#include "redlatch.h"
+
+#ifndef REDLATCH_INSPECT_H
+#define REDLATCH_INSPECT_H
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Who holds the lock? Asks all nodes, and changes nothing: one round trip. Not for deciding whether to work: only rl_acquire does that.
+ * A lock that the servers have forgotten looks free, also during their grace period, which the report names. This call starts none.
+ *
+ * name, name_len: as in rl_request. report: (may be NULL) for each node who holds it, for how long, the fencing counter, and how many
+ *     clients wait (rl_node_result); one that is being passed on to a waiter says so and has no holder. rl_report_format makes it one line.
+ *
+ * Returns RL_OK: free, a quorum of nodes does not have it; RL_BUSY: held in any mode, or being passed on; RL_E_NO_QUORUM, RL_E_AUTH: too few nodes
+ * answered, or they refused: it needs GET, PTTL, ZCARD and EVALSHA, and the keys of the lock, its counter and its queue (redlatch(7), KEYS);
+ * RL_E_INVALID; RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms. Thread-safe. Since 0.2. */
+RL_API RL_CHECK int rl_inspect(rl_client *client, const void *name, size_t name_len, rl_report *report);
+
+/* Called by rl_find_locks for each lock; name lives until it returns, and need not end with NUL. */
+typedef void rl_found_cb(const void *name, size_t name_len, void *user_data);
+
+/* Finds locks on one node, a part of them with each call: a node looks through about 1,000 of its keys (by SCAN, never KEYS), in two round trips.
+ * Call it until *cursor is 0 again. A lock that is held all the while is found, perhaps more than once. To find all that any quorum holds,
+ * ask all nodes; rl_inspect then says who holds one. A cluster is walked shard by shard; if its shards or slots change meanwhile, a lock
+ * may be missed. The result is RL_E_UNSUPPORTED if a shard's own cursor needs more than 56 bits.
+ *
+ * node: from 0, in the order of the URLs. pattern: for names, as in Redis: "*" finds all, "invoice-*" some; at most RL_MAX_NAME bytes.
+ * cursor: *cursor is 0 at the beginning; RL_OK sets it to where the next call goes on, other results leave it. found: called before this
+ *     returns, in this thread; it may call the library. Strings of others that expire are found, too, if the prefix is theirs. report: may be NULL.
+ *
+ * Returns RL_OK; RL_E_NO_QUORUM, RL_E_AUTH: the node did not answer, or refused: it needs SCAN, PTTL and EVALSHA; RL_E_INVALID
+ * (NULL, no such node, an empty or too long pattern); RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms per round trip. Thread-safe. Since 0.2. */
+RL_API RL_CHECK int rl_find_locks(rl_client *client, size_t node, const char *pattern, uint64_t *cursor, rl_found_cb *found,
+                                  void *user_data, rl_report *report);
+
+/* Called by rl_find_holders for each holder; the result and its strings live until it returns. */
+typedef void rl_holder_cb(const rl_node_result *holder, void *user_data);
+
+/* Lists who holds a name on one node: its readers and permits, or its exclusive holder. Each call changes nothing and returns one page,
+ * ordered by id: repeat it until *cursor is 0 again. A holder that stays throughout is listed exactly once. One that is listed by fewer
+ * than a quorum of nodes does not hold the name.
+ *
+ * node: from 0, in the order of the URLs. name, name_len: as in rl_request. cursor: *cursor is 0 at the beginning; RL_OK sets it to where the
+ *     next call goes on, other results leave it. found: called before this returns, in this thread, with node, holders, permit, shared and the
+ *     holder_ fields set; it may call the library, but not free the client. report: may be NULL.
+ *
+ * Returns RL_OK; RL_E_NO_QUORUM, RL_E_AUTH: the node did not answer, or refused; RL_E_INVALID (NULL, no such node, a wrong name);
+ * RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms. Thread-safe. Since 0.3. */
+RL_API RL_CHECK int rl_find_holders(rl_client *client, size_t node, const void *name, size_t name_len, uint64_t *cursor,
+                                    rl_holder_cb *found, void *user_data, rl_report *report);
+
+#ifdef __cplusplus
+}
+#endif
+#endif
