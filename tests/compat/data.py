@@ -4,11 +4,10 @@
 import contextlib
 import itertools
 import json
-import os
 import re
-import socket
+import signal
 
-from harness import PATIENCE_S, Servers, background, eventually, expect, expect_equal, output, run
+from harness import PATIENCE_S, Cluster, NotApplicable, Sentinel, Servers, background, eventually, expect, expect_equal, output
 
 OK, BUSY, LOST = "0", "1", "2"
 NAMES = ("plain", "account{7}", "a{b", "a}b")  # the side keys of each kind of name are named differently
@@ -138,31 +137,54 @@ def leader_records(old, new, servers):
             last_term = own["term"]
 
 
-@with_one_server_and_three
-def canaries(old, new, servers):
+def check_canaries(old, new, servers, prefix="rl:"):
     config = servers.directory / "strict.conf"
     config.write_text(f"urls = {servers.urls}\ntrust = strict\n")
     config.chmod(0o600)
 
     def tries(version, *options):
-        return version.tool(servers, "run", "-n", "-t", "600s", *options, "job", "true").returncode
+        return version.tool(servers, "run", "-n", "-t", "600s", "--prefix", prefix, *options, "job", "true").returncode
 
     def unchanged_by(attempt, status, what):
-        before = servers.command("GET", "rl:redlatch-trust")
-        expect(all(before), f"{what}: the release wrote no canary")
+        before = servers.canaries()
+        expect(before, f"{what}: no canary was written")
         expect_equal(attempt(), status, what)
-        expect_equal(servers.command("GET", "rl:redlatch-trust"), before, f"{what}: the canaries")
+        after = servers.canaries()
+        expect_equal({place: after.get(place) for place in before}, before, f"{what}: the canaries")
 
     expect_equal(tries(old), 0, "the release on new servers")
     unchanged_by(lambda: tries(new), 0, "servers that the release marked as new")
     servers.command("FLUSHALL")
     expect_equal(tries(old, "--set", config), 75, "the release after a data loss")
     unchanged_by(lambda: tries(new), 75, "a grace period that the release began")
-    old.tool_output(servers, "trust", "--vouch", "-y")
+    old.tool_output(servers, "trust", "--prefix", prefix, "--vouch", "-y")
     unchanged_by(lambda: tries(new, "--set", config), 0, "servers that the release vouched for")
     servers.command("FLUSHALL")
     expect_equal(tries(new, "--set", config), 75, "the new version after a data loss")
     unchanged_by(lambda: tries(old), 75, "the release in a grace period that the new version began")
+    new.tool_output(servers, "trust", "--prefix", prefix, "--vouch", "-y")
+    unchanged_by(lambda: tries(old, "--set", config), 0, "the release on servers that the new version vouched for")
+
+
+@with_one_server_and_three
+def canaries(old, new, servers):
+    check_canaries(old, new, servers)
+
+
+def sentinel_canaries(old, new):
+    """Behind Sentinel the canary names the epoch."""
+    needs_0_3(old, "Sentinel URLs")
+    with Sentinel(epoch=17) as servers:
+        check_canaries(old, new, servers)
+
+
+def cluster_canaries(old, new):
+    """Each shard has a canary under a key of its own. A hash tag in the prefix changes these keys."""
+    needs_0_3(old, "Cluster URLs")
+    with Cluster() as servers:
+        for prefix in ("rl:", "{app}:"):
+            servers.command("FLUSHALL")
+            check_canaries(old, new, servers, prefix)
 
 
 @with_one_server_and_three
@@ -208,7 +230,8 @@ def readers_and_permits(old, new, servers):
         expect_equal(status, OK, f"the new version takes {mode}")
         for env in ({}, {"WITH": "other"}):
             expect_equal(old.client(servers.urls, "hold", "job", env=env)[0], BUSY, f"{old.name} tries {env} beside {mode}")
-        expect_equal(old.client(servers.urls, "finish", "job", token), ["-1"], f"{old.name} imports the token of {mode}")
+        if not old.since("0.3"):
+            expect_equal(old.client(servers.urls, "finish", "job", token), ["-1"], f"{old.name} imports the token of {mode}")
         expect_equal(new.client(servers.urls, "finish", "job", token), [OK], f"the new version releases {mode}")
         _, token, _ = old.client(servers.urls, "hold", "job")
         expect_equal(new.client(servers.urls, "hold", "job", env=mode)[0], BUSY, f"{mode} beside {old.name}")
@@ -235,7 +258,7 @@ def holder_lists(old, new):
         expect_equal(seen["state"], "held", "the release's status of a holder list")
         expect(token not in json.dumps(seen), "the release shows a reader's token")
         expect(old.tool(servers, "wait", "-w", "100ms", "job").returncode != 0, "the release's wait found it free")
-        for holder_id in (seen["id"], status_of(new, servers, "job")["id"]):
+        for holder_id in () if old.since("0.3") else (seen["id"], status_of(new, servers, "job")["id"]):
             old.tool(servers, "break", "-y", "--id", holder_id, "job")
         expect_equal(servers.command("GET", "rl:job"), before, "the holder list")
         path = servers.directory / "token"
@@ -255,6 +278,57 @@ def holder_lists(old, new):
         reservations = "~000007 nobody\n600000 r ~000007 nobody"
         output("redis-cli", "-s", servers.sockets[2], "SET", "rl:job", reservations, "PX", 600000)
         eventually(lambda: len(set(servers.command("GET", "rl:job"))) == 1, "its top-up over a list of reservations")
+
+
+def needs_0_3(old, feature):
+    if not old.since("0.3"):
+        raise NotApplicable(f"it has no {feature}")
+
+
+@with_one_server_and_three
+def holder_lists_are_shared(old, new, servers):
+    """Each version lists, respects, joins, extends and releases the readers and permits of the other."""
+    needs_0_3(old, "holder lists")
+
+    def holders(version):
+        return sorted((each["mode"], each["permit"], each["id"], each["holder"]) for each in status_of(version, servers, "job")["holders"])
+
+    def hold(version, mode):
+        status, token, _ = version.client(servers.urls, "hold", "job", env=mode)
+        expect_equal(status, OK, f"{version.name} takes {mode}")
+        return token
+
+    for first, second in ((old, new), (new, old)):
+        tokens = [hold(first, SHARED), hold(first, PERMIT)]
+        for mode in ({}, PERMIT):
+            expect_equal(second.client(servers.urls, "hold", "job", env=mode)[0], BUSY, f"{second.name} tries {mode}")
+        joined = hold(second, SHARED)
+        # A client exits once a quorum has answered, so only a single server surely has every line.
+        expect(servers.count > 1 or len(holders(first)) == 3, f"{first.name} lists {holders(first)}")
+        expect_equal(holders(second), holders(first), f"the holders, as {second.name} lists them")
+        for version, token in ((second, tokens[0]), (second, tokens[1]), (first, joined)):
+            expect_equal(version.client(servers.urls, "finish", "job", token), [OK], f"{version.name} extends and releases {token}")
+    contend([(version, servers.urls, PERMIT) for version in (old, new, old, new)], "job", servers.directory / "journal")
+
+
+def reservations_in_holder_lists(old, new):
+    """One version's release reserves a permit for the other's paused waiter. That keeps the permit, and lets readers in."""
+    needs_0_3(old, "holder lists")
+    for waiter, other in ((old, new), (new, old)):
+        with Servers(1) as servers:
+            _, token, _ = other.client(servers.urls, "hold", "job")
+            arguments = (servers.urls, "contend", "job", servers.directory / "journal", 1)
+            with background(waiter.client_path, *arguments, env={**waiter.env, **PERMIT}) as process:
+                eventually(lambda servers=servers: servers.command("ZCARD", "{rl:job}:queue") == ["1"], "a waiter in the queue")
+                process.send_signal(signal.SIGSTOP)
+                try:
+                    expect_equal(other.client(servers.urls, "finish", "job", token), [OK], f"{other.name} releases")
+                    for version, (mode, status) in itertools.product((other, waiter), ((SHARED, OK), (PERMIT, BUSY))):
+                        said = version.client(servers.urls, "hold", "job", env=mode)[0]
+                        expect_equal(said, status, f"{version.name} tries {mode} beside a waiter of {waiter.name}")
+                finally:
+                    process.send_signal(signal.SIGCONT)
+                expect_equal(process.communicate(timeout=PATIENCE_S)[0].strip(), OK, f"the waiter of {waiter.name}")
 
 
 def fence_node(old, new):
@@ -293,30 +367,18 @@ def documented_acl(old, new, servers):
         contend([(version, urls, env) for version in (old, new, new)], name, servers.directory / f"journal-{number}")
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 def beside_a_sentinel_url(old, new):
     """The release has the primary's address, and the new version asks a Sentinel for it."""
-    with Servers(1) as servers:
-        port, sentinel_port, config = free_port(), free_port(), servers.directory / "sentinel.conf"
-        expect_equal(servers.command("CONFIG", "SET", "bind", "127.0.0.1", "port", port), ["OK"], "listening on TCP")
-        monitor = f"sentinel monitor locks 127.0.0.1 {port} 1"
-        config.write_text(f"bind 127.0.0.1\nport {sentinel_port}\nlogfile {config}.log\n{monitor}\n")
-        with background(os.environ.get("RL_TEST_SERVER", "redis-server"), config, "--sentinel"):
-            eventually(lambda: "PONG" in run("redis-cli", "-p", sentinel_port, "PING").stdout, "the Sentinel")
-            released = (old, f"redis://127.0.0.1:{port}", {})
-            current = (new, f"redis+sentinel://127.0.0.1:{sentinel_port}/locks", {})
-            contend([current], NAMES[0], servers.directory / "first")
-            canary = servers.command("GET", "rl:redlatch-trust")
-            expect(":e0:" in canary[0], f"the canary {canary} has no epoch")
-            contend([released, current, released, current], NAMES[0], servers.directory / "journal")
-            expect_equal(servers.command("GET", "rl:redlatch-trust"), canary, "the canary")
+    with Sentinel(epoch=0) as servers:
+        released, current = (old, f"redis://127.0.0.1:{servers.port}", {}), (new, servers.urls, {})
+        contend([current], NAMES[0], servers.directory / "first")
+        canary = servers.command("GET", "rl:redlatch-trust")
+        expect(":e0:" in canary[0], f"the canary {canary} has no epoch")
+        contend([released, current, released, current], NAMES[0], servers.directory / "journal")
+        expect_equal(servers.command("GET", "rl:redlatch-trust"), canary, "the canary")
 
 
 CHECKS = [held_locks_and_their_tokens, accepted_names_stay_valid, token_files, fence_counters, store_records]
 CHECKS += [queues, leader_records, canaries, pinned_settings, mixed_fleet, fence_node, documented_acl, beside_a_sentinel_url]
-CHECKS += [readers_and_permits, holder_lists]
+CHECKS += [readers_and_permits, holder_lists, holder_lists_are_shared, reservations_in_holder_lists]
+CHECKS += [sentinel_canaries, cluster_canaries]

@@ -5,6 +5,7 @@ import contextlib
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import time
@@ -93,7 +94,8 @@ class Version:
         if not (self.build / "build.ninja").exists():
             common = [f"--prefix={self.prefix}", "--libdir=lib", "-Dtests=disabled", "-Doptimization=0", "-Devent=enabled"]
             output("meson", "setup", self.build, source, *common, *options)
-        shutil.rmtree(self.prefix, ignore_errors=True)
+        else:  # The prefix is that of an earlier run.
+            shutil.rmtree(self.prefix, ignore_errors=True)
         output("meson", "install", "-C", self.build)
 
     @classmethod
@@ -104,6 +106,10 @@ class Version:
             output("git", "-C", ROOT, "archive", "--output", directory / "source.tar", commit)
             output("tar", "-xf", directory / "source.tar", "-C", source)
         return cls(name, source, directory)
+
+    def since(self, release):
+        """Whether this release is that one or a later one."""
+        return [*map(int, self.name.split("."))] >= [*map(int, release.split("."))]
 
     def flags(self, *packages):
         return output("pkg-config", "--cflags", "--libs", *packages, env=self.env).split()
@@ -137,22 +143,37 @@ class Version:
         return background(*self.tool_command(*arguments), env=self.tool_env(servers))
 
 
+SERVER = os.environ.get("RL_TEST_SERVER", "redis-server")
+
+
+def free_ports(count):
+    with contextlib.ExitStack() as stack:
+        probes = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        return [probe.getsockname()[1] for probe in probes]
+
+
 class Servers:
     """Empty servers on unix sockets, in a directory that the check may use too."""
 
     def __init__(self, count):
         self.count = count
 
+    def options(self, _index):
+        return ["--port", 0]
+
+    def start(self, stack):
+        self.urls = ",".join(f"unix://{path}" for path in self.sockets)
+        for index, path in enumerate(self.sockets):
+            options = ["--unixsocket", path, "--dir", self.directory, "--save", "", "--logfile", f"{path}.log"]
+            stack.enter_context(background(SERVER, *self.options(index), *options))
+        for path in self.sockets:
+            eventually(lambda path=path: "PONG" in run("redis-cli", "-s", path, "PING").stdout, "a server")
+
     def __enter__(self):
         with contextlib.ExitStack() as stack:
             self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="redlatch-compat.")))
             self.sockets = [self.directory / f"{i}.sock" for i in range(self.count)]
-            self.urls = ",".join(f"unix://{socket}" for socket in self.sockets)
-            for socket in self.sockets:
-                options = ["--port", 0, "--unixsocket", socket, "--dir", self.directory, "--save", "", "--logfile", f"{socket}.log"]
-                stack.enter_context(background(os.environ.get("RL_TEST_SERVER", "redis-server"), *options))
-            for socket in self.sockets:
-                eventually(lambda socket=socket: "PONG" in run("redis-cli", "-s", socket, "PING").stdout, "a server")
+            self.start(stack)
             self.stack = stack.pop_all()
         return self
 
@@ -161,4 +182,55 @@ class Servers:
 
     def command(self, *arguments):
         """The reply of each server."""
-        return [output("redis-cli", "-s", socket, *arguments).strip() for socket in self.sockets]
+        return [output("redis-cli", "-s", path, *arguments).strip() for path in self.sockets]
+
+    def canaries(self):
+        """The value of each canary, by server and key."""
+        found = zip(self.sockets, self.command("KEYS", "*redlatch-trust*"))
+        return {(path.name, key): output("redis-cli", "-s", path, "GET", key) for path, keys in found for key in keys.split()}
+
+
+class Sentinel(Servers):
+    """One primary behind one Sentinel, which has seen `epoch` failovers."""
+
+    def __init__(self, epoch):
+        super().__init__(1)
+        self.epoch = epoch
+        self.port, self.sentinel_port = free_ports(2)
+
+    def options(self, _index):
+        return ["--bind", "127.0.0.1", "--port", self.port]
+
+    def start(self, stack):
+        super().start(stack)
+        config = self.directory / "sentinel.conf"
+        lines = ["bind 127.0.0.1", f"port {self.sentinel_port}", f"logfile {config}.log"]
+        lines += [f"sentinel monitor locks 127.0.0.1 {self.port} 1", f"sentinel config-epoch locks {self.epoch}", ""]
+        config.write_text("\n".join(lines))
+        stack.enter_context(background(SERVER, config, "--sentinel"))
+        eventually(lambda: "PONG" in run("redis-cli", "-p", self.sentinel_port, "PING").stdout, "the Sentinel")
+        self.urls = f"redis+sentinel://127.0.0.1:{self.sentinel_port}/locks"
+
+
+class Cluster(Servers):
+    """Three shards without replicas."""
+
+    def __init__(self):
+        super().__init__(3)
+        self.ports = free_ports(6)  # The second half is for the cluster bus.
+
+    def options(self, index):
+        ports = ["--port", self.ports[index], "--cluster-port", self.ports[3 + index]]
+        return ["--bind", "127.0.0.1", *ports, "--cluster-enabled", "yes", "--cluster-config-file", f"nodes-{index}.conf"]
+
+    def start(self, stack):
+        if " v=6." in output(SERVER, "--version"):
+            raise NotApplicable("Redis 6 cannot choose the port of the cluster bus")
+        super().start(stack)
+        for index, path in enumerate(self.sockets):
+            output("redis-cli", "-s", path, "CLUSTER", "SET-CONFIG-EPOCH", index + 1)
+            output("redis-cli", "-s", path, "CLUSTER", "ADDSLOTSRANGE", index * 16384 // 3, (index + 1) * 16384 // 3 - 1)
+        for index in range(3):
+            self.command("CLUSTER", "MEET", "127.0.0.1", self.ports[index], self.ports[3 + index])
+        eventually(lambda: all("cluster_state:ok" in info for info in self.command("CLUSTER", "INFO")), "the cluster")
+        self.urls = f"redis+cluster://127.0.0.1:{self.ports[0]}"

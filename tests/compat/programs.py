@@ -17,7 +17,12 @@ RELEASED_CHANGES = {"'uint32_t queue', at offset 480 (in bits)", "'uint32_t rese
 def examples_compile(old, new):
     sources = sorted(path for path in (old.source / "examples").rglob("*.c*") if "<redlatch" in path.read_text())
     expect(sources, "the release has no examples")
-    flags = new.flags("redlatch-event", "libevent", "hiredis")
+    packages = ["redlatch-event", "libevent", "hiredis"]
+    if run("pkg-config", "--exists", "libuv").returncode == 0:
+        packages.append("libuv")
+    else:
+        sources = [path for path in sources if "redlatch_uv.h" not in path.read_text()]
+    flags = new.flags(*packages)
     for source in sources:
         compiler = ["c++", "-std=c++17"] if source.suffix == ".cpp" else ["cc", "-std=c11", "-D_GNU_SOURCE"]
         output(*compiler, "-Wall", "-Werror", source, "-o", new.prefix / "example", *flags, "-pthread")
@@ -93,15 +98,17 @@ def loader_finds_the_sonames(old, new):
 
 
 def binaries_run(old, new):
-    """The release's own test of its examples, with its binaries on the new libraries."""
-    script = old.source / "tests/examples.sh"
-    names = re.findall(r"[A-Z_]+", re.search(r"^# usage: examples.sh (.*)", script.read_text(), re.MULTILINE)[1])
-    binaries = [old.build / "examples" / name.lower() for name in names]
-    for binary in binaries:
-        loaded = re.findall(r"libredlatch\S* => (\S+)", output("ldd", binary, env=new.env))
-        expect(loaded and all(Path(path).parent == new.lib for path in loaded), f"{binary.name} loads {loaded}")
-    if run(script, *binaries, env=new.env).returncode:  # it has time limits that a busy machine can exceed
-        output(script, *binaries, env=new.env)
+    """The release's own tests of its examples, with its binaries on the new libraries."""
+    for path in ("tests/system/examples.sh", "tests/system/embedding.sh") if old.since("0.3") else ("tests/examples.sh",):
+        script = old.source / path
+        names = re.findall(r"[A-Z_]+", re.search(rf"^# usage: {script.name} (.*)", script.read_text(), re.MULTILINE)[1])
+        binaries = [old.build / "examples" / name.lower() for name in names]
+        binaries = [binary for binary in binaries if binary.name != "uv_loop" or binary.exists()]  # libuv is optional
+        for binary in binaries:
+            loaded = re.findall(r"libredlatch\S* => (\S+)", output("ldd", binary, env=new.env))
+            expect(loaded and all(Path(path).parent == new.lib for path in loaded), f"{binary.name} loads {loaded}")
+        if run(script, *binaries, env=new.env).returncode:  # it has time limits that a busy machine can exceed
+            output(script, *binaries, env=new.env)
 
 
 CHECKS = [examples_compile, constants_keep_their_values, abi_only_grows, loader_finds_the_sonames, binaries_run]

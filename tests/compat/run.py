@@ -6,6 +6,7 @@ RL_TEST_CASE, a name or a pattern with *, selects checks. Exit status: 0 all pro
 """
 
 import argparse
+import concurrent.futures
 import fnmatch
 import os
 import shutil
@@ -20,6 +21,7 @@ import tool
 from harness import HERE, ROOT, Broken, NotApplicable, Version, run
 
 NEEDED = ("git", "meson", "c++", "abidiff", "redis-cli", "redis-server")
+MOSTLY_IDLE = (programs.binaries_run, data.sentinel_canaries, data.cluster_canaries)  # These run beside the others.
 
 
 def releases():
@@ -36,17 +38,22 @@ def reason_to_skip():
     return None
 
 
+def say(text):
+    """The line and its end are written together, since several threads print."""
+    print(f"{text}\n", end="", flush=True)
+
+
 def holds(check, old, new):
     began = time.monotonic()
     try:
         check(old, new)
     except NotApplicable as reason:
-        print(f"not applicable: {old.name}: {check.__name__}: {reason}", flush=True)
+        say(f"not applicable: {old.name}: {check.__name__}: {reason}")
     except (Broken, subprocess.TimeoutExpired, KeyError, ValueError) as error:  # the last two: output that has another form
-        print(f"[  FAILED  ] {check.__name__}\nagainst {old.name}: {type(error).__name__}: {error}", flush=True)
+        say(f"[  FAILED  ] {check.__name__}\nagainst {old.name}: {type(error).__name__}: {error}")
         return False
     else:
-        print(f"ok: {old.name}: {check.__name__} ({time.monotonic() - began:.1f} s)", flush=True)
+        say(f"ok: {old.name}: {check.__name__} ({time.monotonic() - began:.1f} s)")
     return True
 
 
@@ -66,12 +73,14 @@ def main():
     work = options.build_dir.resolve()
     new = Version("the new version", options.source, work / "new", ["-Dexamples=disabled", "-Dman=disabled"])
     new.build_client()
-    results = []
-    for name, commit in releases():
-        old = Version.released(name, commit, work / commit)
+    olds = [Version.released(name, commit, work / commit) for name, commit in releases()]
+    for old in olds:
         old.build_client()
-        results += [holds(check, old, new) for check in checks]
-    return int(not all(results))
+    pairs = [(check, old) for old in olds for check in checks]
+    with concurrent.futures.ThreadPoolExecutor(len(pairs)) as pool:
+        waiting = [pool.submit(holds, check, old, new) for check, old in pairs if check in MOSTLY_IDLE]
+        results = [holds(check, old, new) for check, old in pairs if check not in MOSTLY_IDLE]
+    return int(not all(results + [each.result() for each in waiting]))
 
 
 if __name__ == "__main__":

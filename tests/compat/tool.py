@@ -7,7 +7,7 @@ import re
 
 from harness import Servers, eventually, expect, output, run
 
-SAMPLES = {"TIME": "2s", "SIGNAL": "TERM", "N": "1", "URLS": "redis://127.0.0.1", "ID": "0123456789abcdef"}
+SAMPLES = {"TIME": "2s", "SIGNAL": "TERM", "N": "1", "K": "2", "URLS": "redis://127.0.0.1", "ID": "0123456789abcdef"}
 CONFIG = "prefix = app:\nquorum = 2\nfence = quorum\nfence_node = 1\ntrust = auto\nmax_ttl_ms = 90000\ndrift_ppm = 20000\n"
 CONFIG += "node_timeout_ms = 10000  # a comment\n"
 
