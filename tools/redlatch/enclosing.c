@@ -5,9 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define HELD_VARIABLE "REDLATCH_HELD"
-enum { HELD_DIGITS = 8 };
+enum { HELD_DIGITS = 8, LOOKS = 3, LOOK_INTERVAL_MS = 50 };
 
 static const char *entries(void)
 {
@@ -55,15 +56,58 @@ bool enclosing_is(const struct holder *holder, struct enclosing *ret)
     return false;
 }
 
-const struct holder *enclosing_among(const struct holder *holders, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (enclosing_is(&holders[i], NULL))
-            return &holders[i];
-    return NULL;
-}
-
 bool enclosing_covers(const struct holder *holder, const rl_request *request)
 {
     return !request->permits && (holder->mode == MODE_EXCLUSIVE || (holder->mode == MODE_SHARED && request->shared));
+}
+
+enum obstacle { OTHER_CLIENTS, ENCLOSING_HOLDER, BLOCKED_WAITER };
+
+static enum obstacle obstacle_among(const struct holders *holders, const rl_request *request, bool queued)
+{
+    bool enclosed = false, foreign_permit = false;
+    uint32_t own_permits = 0;
+
+    for (size_t i = 0; i < holders->count; i++) {
+        const struct holder *holder = &holders->at[i];
+        if (!enclosing_is(holder, NULL)) {
+            foreign_permit |= holder->mode == MODE_PERMIT;
+            continue;
+        }
+        if (holder->mode == MODE_EXCLUSIVE || (!request->shared && !request->permits))
+            return ENCLOSING_HOLDER;
+        enclosed = true;
+        own_permits += holder->mode == MODE_PERMIT && (uint32_t)holder->permit < request->permits;
+    }
+    if (request->permits && own_permits >= request->permits)
+        return ENCLOSING_HOLDER;
+    /* Only the release of a permit can move the queue while an enclosing run holds the name. */
+    return enclosed && !foreign_permit && holders->main.waiting > (uint32_t)queued ? BLOCKED_WAITER : OTHER_CLIENTS;
+}
+
+static enum obstacle look(rl_client *client, const rl_request *request, bool queued, rl_report *report)
+{
+    struct holders holders = {0};
+
+    if (rl_inspect(client, request->name, request->name_len, report) == RL_BUSY)
+        holders_find(client, request->name, request->name_len, report, &holders);
+    enum obstacle obstacle = obstacle_among(&holders, request, queued);
+    holders_free(&holders);
+    return obstacle;
+}
+
+bool enclosing_blocks(rl_client *client, const rl_request *request, bool queued)
+{
+    rl_report *report;
+
+    if (!enclosing_exists() || rl_report_new(&report))
+        return false;
+    enum obstacle obstacle = look(client, request, queued, report);
+    /* A permit that is being handed over has no holder for a moment, so one look at the waiters proves nothing. */
+    for (int i = 1; i < LOOKS && obstacle == BLOCKED_WAITER; i++) {
+        nanosleep(&(struct timespec){.tv_nsec = LOOK_INTERVAL_MS * 1000000L}, NULL);
+        obstacle = look(client, request, queued, report);
+    }
+    rl_report_free(report);
+    return obstacle != OTHER_CLIENTS;
 }

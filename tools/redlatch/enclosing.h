@@ -21,10 +21,11 @@ bool enclosing_exists(void);
 /* Is this holder an enclosing run? ret may be NULL. */
 bool enclosing_is(const struct holder *holder, struct enclosing *ret);
 
-/* Returns the first enclosing run among `count` holders, or NULL. */
-const struct holder *enclosing_among(const struct holder *holders, size_t count);
-
 /* Does the holder's lock satisfy the request? A permit is never re-entered, since its number must have one user. */
 bool enclosing_covers(const struct holder *holder, const rl_request *request);
+
+/* Would a request that was refused wait until an enclosing run has ended? That is so if such runs hold what it needs, or if it is queued
+ * behind a waiter who waits for them. `queued` says whether the caller itself is among the waiters. */
+bool enclosing_blocks(rl_client *client, const rl_request *request, bool queued);
 
 #endif

@@ -31,14 +31,13 @@ static struct holder first_rival(const struct holders *holders, const rl_request
     return rival;
 }
 
-/* Names the holder in our way: that of an enclosing run if there is one. */
+/* Names the holder in our way. */
 static void find_obstacle(rl_client *client, const rl_request *request, const rl_report *report, struct holder *ret)
 {
     struct holders holders;
 
     holders_find(client, request->name, request->name_len, report, &holders);
-    const struct holder *enclosing = enclosing_among(holders.at, holders.count);
-    *ret = enclosing ? *enclosing : first_rival(&holders, request);
+    *ret = first_rival(&holders, request);
     holders_free(&holders);
 }
 
@@ -70,6 +69,26 @@ static void announce(const char *name, const struct holder *holder)
     alarm(1);
 }
 
+/* A nested run watches its wait, because the waiter ahead of it may turn out to wait for the enclosing run. */
+static struct {
+    rl_client *client;
+    const rl_request *request;
+    bool was_blocked; /* at the previous event */
+    bool blocked;
+} nested;
+
+/* Two events in a row must agree: while this callback runs, the caller cannot take a permit that is reserved for it. */
+static void end_wait_if_blocked(const rl_event *event)
+{
+    bool blocked = event->status == RL_BUSY && enclosing_blocks(nested.client, nested.request, true);
+
+    if (blocked && nested.was_blocked) {
+        nested.blocked = true;
+        rl_cancel_set(nested.request->cancel);
+    }
+    nested.was_blocked = blocked;
+}
+
 /* Says once per outage why a wait makes no progress. With -v, also reports trouble with renewal. */
 static void on_event(rl_lock *lock, const rl_event *event, void *name)
 {
@@ -83,6 +102,7 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
                        (long long)event->remaining_ms);
     if (event->kind != RL_EVENT_WAITING)
         return;
+    end_wait_if_blocked(event);
     if (event->status >= 0) {
         failing_since = -1;
         said = false;
@@ -128,7 +148,8 @@ static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_r
         if (cause_is_permanent(report)) /* a grace period has hidden it from the attempt */
             return RL_E_NO_QUORUM;
         find_obstacle(client, request, report, ret_holder);
-        if (grace_ms >= 0 && ret_holder->servers <= rl_report_count(report) / 2 && !enclosing_is(ret_holder, NULL))
+        nested.blocked = enclosing_blocks(client, request, false);
+        if (grace_ms >= 0 && ret_holder->servers <= rl_report_count(report) / 2)
             *ret_holder = (struct holder){.forgotten = true, .left_ms = grace_ms};
     }
     return rc;
@@ -140,7 +161,7 @@ static struct refusal refuse(const struct options *options, const char *name, in
     struct refusal refusal = {.code = EXIT_INTERNAL, .words = "failed"}; /* canceled: nobody will see it */
     char words[120], label[150];
 
-    if (enclosing_is(holder, NULL)) {
+    if (nested.blocked) {
         say("%s: already held by an enclosing redlatch run, which would wait for itself", name);
         refusal.code = EXIT_USAGE;
     } else if (rc == RL_BUSY) {
@@ -165,6 +186,10 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
     rl_report *report = NULL;
     int rc = rl_report_new(&report);
 
+    nested.client = client;
+    nested.request = request;
+    if (!rc && enclosing_exists())
+        rc = rl_cancel_new(client, &request->cancel);
     request->on_event = on_event;
     request->event_data = (void *)(uintptr_t)name;
     if (!rc) /* once without waiting, to learn who holds it and whether the servers work at all */
@@ -174,7 +199,7 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
         rc = acquire(client, request, RETRY_ERRORS_MS, report, ret_lock, &holder);
         failing = false;
     }
-    if (options->wait_ms && !enclosing_is(&holder, NULL) && (rc == RL_BUSY || failing)) {
+    if (options->wait_ms && !nested.blocked && (rc == RL_BUSY || failing)) {
         if (rc == RL_BUSY)
             announce(name, &holder);
         rc = acquire(client, request, options->wait_ms, report, ret_lock, &holder);
@@ -182,6 +207,8 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
     }
     if (rc)
         *ret_refusal = refuse(options, name, rc, &holder, report);
+    rl_cancel_free(request->cancel);
+    request->cancel = NULL;
     rl_report_free(report);
     return !rc;
 }

@@ -187,6 +187,35 @@ static void a_refusal_names_its_cause(void **state)
                   "redlatch: why: held by first and 3 more\nredlatch: why: held by web-1 and 3 more; 1 waiting\n");
 }
 
+/* A nested run is refused only if its wait could not end before the enclosing run does. */
+static void a_nested_permit_waits_for_other_clients(void **state)
+{
+    (void)state;
+    script_prints("export REDLATCH_TOKEN=$($TOOL lock -t 10m --permits 2 nest)\n"
+                  "export free=\"until $TOOL status nest | grep -q '1 wait'; do sleep 0.01; done; "
+                  "REDLATCH_TOKEN=$REDLATCH_TOKEN $TOOL unlock nest\"\n"
+                  "$TOOL run --shared nest $TOOL run --permits 2 nest $TOOL run -n --permits 2 nest true; echo $?\n"
+                  "$TOOL run --permits 2 -c nest 'timeout 60 sh -c \"$free\" & $TOOL run --permits 2 nest echo ran; wait'\n"
+                  "$TOOL run --permits 2 nest $TOOL run --permits 2 nest $TOOL run --permits 2 nest true; echo $?",
+                  "75\nran\n64\n");
+}
+
+/* The writer waits for the enclosing run. That shows at once, or only when the other client's permit is gone. */
+static void a_nested_run_behind_a_writer_is_refused(void **state)
+{
+    (void)state;
+    script_prints("config=$(mktemp); trap 'rm $config' EXIT; echo 'check_ms = 100' >$config; export config\n"
+                  "export other=$($TOOL lock -t 10m --permits 2 jam)\n"
+                  "$TOOL run --permits 2 jam bash -c '\n"
+                  "  await() { until $TOOL status jam | grep -q \"$1 wait\"; do sleep 0.01; done; }\n"
+                  "  REDLATCH_HELD= $TOOL run jam true & writer=$!; await 1\n"
+                  "  $TOOL run --config $config --permits 2 jam true & inner=$!; await 2\n"
+                  "  REDLATCH_TOKEN=$other $TOOL unlock jam; wait $inner; echo $?\n"
+                  "  for mode in --shared --permits=2; do $TOOL run $mode jam true; echo $?; done\n"
+                  "  kill $writer'",
+                  "64\n64\n64\n");
+}
+
 static void reentry_through_a_run_of_another_name(void **state)
 {
     (void)state;
@@ -227,4 +256,5 @@ TOOL_MAIN(3, "sharing", with_own_servers(on_a_cluster), with_own_servers(behind_
           ts_test(wrong_modes_are_refused), ts_test(the_command_gets_its_permit), ts_test(holders_are_managed_one_by_one),
           ts_test(reentry_for_each_pair_of_modes), ts_test(many_holders), ts_test(a_refusal_names_its_cause),
           ts_test(reentry_through_a_run_of_another_name), ts_test(reentry_needs_the_lock),
-          ts_test(a_loss_ends_the_reentered_command))
+          ts_test(a_loss_ends_the_reentered_command), ts_test(a_nested_permit_waits_for_other_clients),
+          ts_test(a_nested_run_behind_a_writer_is_refused))
