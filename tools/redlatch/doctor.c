@@ -146,7 +146,7 @@ static void compare(rl_client *client, rl_report *report, const char *ours)
 }
 
 /* Takes the place of what was pinned before. Returns the exit status. */
-static int pin(rl_client *client, rl_report *report, const char *ours)
+static int replace_pin(rl_client *client, rl_report *report, const char *ours)
 {
     struct holder holder;
     rl_request request;
@@ -168,6 +168,26 @@ static int pin(rl_client *client, rl_report *report, const char *ours)
     rl_lock_free(lock);
     say("pinned for a year: %s", ours);
     return 0;
+}
+
+/* The pin has a client of its own, so that the findings are about the user's settings. It outlasts every lock, and forgetting it does
+ * no harm. */
+static int pin(rl_report *report, const char *ours)
+{
+    rl_options settings = *servers_settings();
+    rl_client *client;
+
+    settings.trust = RL_TRUST_ALL;
+    settings.max_ttl_ms = 0;
+    settings.lock_delay_ms = 0;
+    int rc = servers_second_client(&settings, &client);
+    if (rc)
+        return say_failure("--pin", rc, NULL);
+    int code = replace_pin(client, report, ours);
+    int ignored = rl_inspect(client, PIN, strlen(PIN), report); /* This waits until the servers beyond the quorum have it, too. */
+    (void)ignored;
+    rl_client_free(client);
+    return code;
 }
 
 /* ---- The command ---------------------------------------------------------------------------------------------------------------------------- */
@@ -257,7 +277,7 @@ int doctor_command(struct options *options)
             rc = check(client, report);
         }
         describe(servers_settings(), rl_report_count(report), ours, sizeof ours);
-        code = options->pin ? pin(client, report, ours) : 0;
+        code = options->pin ? pin(report, ours) : 0;
         compare(client, report, ours);
         measure(client, report, options->samples, servers_settings()->node_timeout_ms);
     }

@@ -6,6 +6,7 @@
 
 #include "cgroup.h"
 #include "say.h"
+#include "servers.h"
 #include "tree.h"
 
 #include <errno.h>
@@ -37,6 +38,7 @@ struct keeper {
     bool ended;                /* it has one */
     bool empty;                /* nothing is left of the tree */
     bool told;                 /* somebody has sent a signal to end it */
+    bool must_end;             /* the front got such a signal, or is gone: no term follows */
     bool late;                 /* it was ended because of the lease */
     timer_t resume;            /* sends us SIGCONT, in case we are stopped when it is time to kill */
     int64_t deadline;          /* that time, as of the last look at the lease */
@@ -105,28 +107,32 @@ static int64_t guard(struct keeper *k)
 
 /* ---- What happens ---------------------------------------------------------------------------------------------------------------- */
 
-static void on_message(struct keeper *k)
+/* Returns false if there was none. */
+static bool on_message(struct keeper *k)
 {
     struct signal_message message;
     ssize_t length = recv(k->front, &message, sizeof message, MSG_DONTWAIT);
     int64_t now = now_ms();
 
     if (length < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
+        return false;
+    bool is_user_signal = length == sizeof message && (message.number == SIGUSR1 || message.number == SIGUSR2);
+    k->must_end = k->must_end || !is_user_signal;
     if (length != sizeof message) {
         k->front = -1;
         end_tree(k, "redlatch was killed");
-        return;
+        return false;
     }
     if (message.typed || k->ended)
-        return;
+        return true;
     kill(k->child, message.number); /* not collected yet, so the pid is still its own */
-    if (message.number == SIGUSR1 || message.number == SIGUSR2)
-        return;
+    if (is_user_signal)
+        return true;
     k->told = true;
     if ((message.number == SIGINT || message.number == SIGTERM) && now - k->asked_at < TWICE_MS)
         end_tree(k, "second signal received");
     k->asked_at = now;
+    return true;
 }
 
 static void on_child(struct keeper *k)
@@ -199,11 +205,12 @@ static _Noreturn void finish(struct keeper *k, struct end_message end)
         end = lost(k, end, false);
         send(k->run->keeper_socket, &end, sizeof end, MSG_DONTWAIT | MSG_NOSIGNAL);
     }
+    servers_close(k->lease.client);
     cgroup_remove();
     _exit(EXIT_SUCCESS);
 }
 
-/* Starts what will be the command while there is one thread, and in the caller's process group; then leaves that. */
+/* Starts what will be the command. The first time there is one thread and we are in the caller's process group, which we then leave. */
 static bool start_child(struct keeper *k)
 {
     int gate[2];
@@ -220,6 +227,8 @@ static bool start_child(struct keeper *k)
     close(gate[0]);
     k->gate = gate[1];
     k->confined = cgroup_add(k->child);
+    if (k->lease.client)
+        setpgid(k->child, getpgid(k->run->front));
     setpgid(0, 0);
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
@@ -273,10 +282,44 @@ static struct end_message result(const struct keeper *k)
     return lost(k, end, in_time);
 }
 
+static struct keeper before_a_term(const struct run *run)
+{
+    return (struct keeper){
+        .run = run, .front = run->keeper_socket, .deadline = NEVER, .kill_at = NEVER, .asked_at = -TWICE_MS, .pause_ms = 1};
+}
+
+/* After a lost term this process stands again itself, because its client knows the cluster's nodes and the servers' canaries, and a new
+ * one would not. The front starts a new keeper only in the other cases. A process group outside our pid namespace cannot be joined. */
+static bool stands_again(struct keeper *k)
+{
+    sigset_t cancel;
+
+    if (!k->run->elects || k->run->options->once || !k->late || !k->empty || getpgid(k->run->front) <= 0)
+        return false;
+    /* The front sends each message before its SIGUSR1, so a signal is either read here or cancels the next campaign. */
+    sigemptyset(&cancel);
+    sigaddset(&cancel, SIGUSR1);
+    sigtimedwait(&cancel, NULL, &(struct timespec){0});
+    while (!k->must_end && on_message(k))
+        continue;
+    return !k->must_end;
+}
+
+static void end_term(struct keeper *k)
+{
+    atomic_store(&k->run->shared->held_until, 0);
+    atomic_store(&k->run->shared->not_executed, 0);
+    timer_delete(k->resume);
+    close(k->timer);
+    close(k->children);
+    close(k->gate);
+    lease_end(k->run, &k->lease, 0);
+    *k = before_a_term(k->run);
+}
+
 _Noreturn void run_keeper(const struct run *run)
 {
-    struct keeper k = {
-        .run = run, .front = run->keeper_socket, .deadline = NEVER, .kill_at = NEVER, .asked_at = -TWICE_MS, .pause_ms = 1};
+    struct keeper k = before_a_term(run);
     struct end_message end = {0};
 
     close(run->front_socket);
@@ -289,16 +332,23 @@ _Noreturn void run_keeper(const struct run *run)
         end.code = EXIT_SYSTEM;
         finish(&k, end);
     }
-    if (lease_take(run, &k.lease, &end)) {
-        if (prepare(&k) && grant(&k)) {
-            keep(&k);
-            finish(&k, result(&k));
+    while (lease_take(run, &k.lease, &end)) {
+        /* A later term's command is forked only now: while it waited, it would keep the client's old connections open. */
+        if (!(k.child || start_child(&k)) || !prepare(&k) || !grant(&k)) {
+            say("%s: %s", run->name, strerror(errno));
+            end.code = EXIT_SYSTEM;
+            break;
         }
-        say("%s: %s", run->name, strerror(errno));
-        end.code = EXIT_SYSTEM;
+        keep(&k);
+        struct end_message outcome = result(&k);
+        if (!stands_again(&k))
+            finish(&k, outcome);
+        end_term(&k);
     }
-    kill(k.child, SIGKILL); /* it has not begun */
-    waitpid(k.child, NULL, 0);
+    if (k.child > 0) {
+        kill(k.child, SIGKILL); /* it has not begun */
+        waitpid(k.child, NULL, 0);
+    }
     k.child = 0;
     finish(&k, end);
 }

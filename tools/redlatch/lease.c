@@ -77,16 +77,18 @@ static bool stand(const struct run *run, struct lease *lease, struct refusal *re
 bool lease_take(const struct run *run, struct lease *ret_lease, struct end_message *ret_end)
 {
     struct refusal refusal = {0};
+    struct sigaction inherited;
 
     *ret_lease = (struct lease){0};
     strcpy(ret_end->words, "failed");
-    if ((ret_end->code = servers_client(run->options, &waiting)))
+    if (!waiting && (ret_end->code = servers_client(run->options, &waiting)))
         return false;
     ret_lease->client = waiting;
-    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_cancel, .sa_flags = SA_RESTART}, NULL);
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_cancel, .sa_flags = SA_RESTART}, &inherited);
     allow_cancel(SIG_UNBLOCK);
     bool held = run->elects ? stand(run, ret_lease, &refusal) : acquire(run, ret_lease, &refusal);
     allow_cancel(SIG_BLOCK);
+    sigaction(SIGUSR1, &inherited, NULL); /* The command of a later term inherits this action. */
     if (!run->elects)
         ret_lease->fence = rl_lock_fence(ret_lease->lock);
     if (canceled)
@@ -163,6 +165,5 @@ bool lease_end(const struct run *run, struct lease *lease, int64_t keep_ms)
         say("%s: could not %s; the lock expires with its lease: %s", run->name,
             keep_ms > 0 ? "apply --at-least" : "release the lock", lease->election ? rl_strstatus(rc) : servers);
     rl_report_free(report);
-    servers_close(lease->client);
     return rc != RL_LOST;
 }

@@ -17,7 +17,7 @@ struct lease {
     struct holder outer;
 };
 
-/* Waits for it. Returns true, or false with *ret_end: how to end. */
+/* Waits for it. The first call makes the client, which later terms reuse until servers_close. Returns true, or false with *ret_end: how to end. */
 bool lease_take(const struct run *run, struct lease *ret_lease, struct end_message *ret_end);
 
 /* The values for the command's environment. */
@@ -29,7 +29,7 @@ int64_t lease_remaining_ms(const struct lease *lease);
 /* Whether the leader is asked to stop. */
 bool lease_must_stop(const struct lease *lease);
 
-/* Gives it back, or leaves the lock closed for keep_ms, and frees all. Returns false if the lease had ended before. */
+/* Gives it back, or leaves the lock closed for keep_ms, and frees all but the client. Returns false if the lease had ended before. */
 bool lease_end(const struct run *run, struct lease *lease, int64_t keep_ms);
 
 /* The part of elections (term.c). */

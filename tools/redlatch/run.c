@@ -7,6 +7,7 @@
 #include "commands.h"
 #include "observe.h"
 #include "say.h"
+#include "servers.h"
 #include "tree.h"
 
 #include <errno.h>
@@ -286,7 +287,6 @@ int elect_command(struct options *options)
 
     if (options->show || options->observe)
         return observe_leader(options);
-    if (!options->node_timeout_ms && options->ttl_ms) /* several have to fit into the lease */
-        options->node_timeout_ms = options->ttl_ms / 16 < 1000 ? options->ttl_ms / 16 : 1000;
+    servers_limit_node_timeout(options->ttl_ms / 16); /* several have to fit into the lease */
     return run_under_lease(&run, options);
 }

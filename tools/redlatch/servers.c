@@ -20,6 +20,8 @@ static struct {
     char *config_text, *url_text; /* RL_MAX_INPUT bytes each, or NULL */
 } settings;
 
+static int64_t node_timeout_limit_ms; /* 0 = none */
+
 static bool has_password(const char *urls)
 {
     return urls && (strchr(urls, '@') || strcasestr(urls, "password="));
@@ -133,11 +135,8 @@ static void apply_flags(const struct options *options)
         o->trust = RL_TRUST_ALL; /* they have no use for a canary, and so write none */
     if (options->vouch && o->trust <= RL_TRUST_ALL)
         o->trust = RL_TRUST_AUTO; /* or there would be nothing to vouch for */
-    if (options->pin) {           /* which lasts for longer than any lock, and does no harm when it is forgotten */
-        o->trust = RL_TRUST_ALL;
-        o->max_ttl_ms = 0;
-        o->lock_delay_ms = 0;
-    }
+    if (node_timeout_limit_ms && o->node_timeout_ms > node_timeout_limit_ms)
+        o->node_timeout_ms = node_timeout_limit_ms;
     if (options->node_timeout_ms)
         o->node_timeout_ms = options->node_timeout_ms;
     if (options->prefix)
@@ -215,6 +214,16 @@ int servers_client(const struct options *options, rl_client **ret_client)
     else if (settings.kind != FROM_TEXT && options->command & (RUN | ELECT | LOCK | WAIT))
         rotation_start(*ret_client, settings.source, settings.kind == FROM_CONFIG);
     return code;
+}
+
+int servers_second_client(const rl_options *options, rl_client **ret_client)
+{
+    return rl_client_new(settings.urls, options, ret_client, NULL);
+}
+
+void servers_limit_node_timeout(int64_t limit_ms)
+{
+    node_timeout_limit_ms = limit_ms;
 }
 
 static void free_text(char *text)

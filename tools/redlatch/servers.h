@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* servers.h - which servers keep the locks: from the options, a file or the environment. A process has one client. */
+/* servers.h - which servers keep the locks: from the options, a file or the environment. */
 #ifndef TOOL_SERVERS_H
 #define TOOL_SERVERS_H
 
@@ -9,6 +9,12 @@
 
 /* Makes the client. Returns 0, or the exit status after it has said what is wrong. */
 int servers_client(const struct options *options, rl_client **ret_client);
+
+/* Makes another client of the same servers, for rl_client_free. Returns as rl_client_new. */
+int servers_second_client(const rl_options *options, rl_client **ret_client);
+
+/* Lowers a node timeout that comes from the config file or is the default. Call it before servers_client. */
+void servers_limit_node_timeout(int64_t limit_ms);
 
 /* Frees the client (NULL is fine) and its settings. */
 void servers_close(rl_client *client);

@@ -150,7 +150,9 @@ static void use_every_command(const ts_deployment *d)
     ends_with(0, "run", "-n", names[2], "--", "true");
     ends_with(1, "doctor", "--pin", "--samples", "1"); /* appendonly is off */
     contains(output, "appendonly is off");
-    ts_check(!strstr(output, "FAULT") && !strstr(output, "replica") && !strstr(output, "CHANGE-TH"), "%s", output);
+    ts_check(!strstr(output, "FAULT") && !strstr(output, "replica") && !strstr(output, "trust is all") &&
+                 !strstr(output, "CHANGE-TH"),
+             "%s", output);
 }
 
 static void check_the_tool(ts_deployment *d)
@@ -183,6 +185,27 @@ static void the_tool_behind_sentinel(void **state)
     set_variable("REDLATCH_URLS", url);
     ends_with(77, "run", "-n", "job", "--", "true");
     assert_null(strstr(output, "CHANGE-THAT"));
+}
+
+/* The URL's only seed dies, so the next term needs the nodes that were learnt in the first. */
+static void elect_outlives_its_seed(void **state)
+{
+    ts_deployment *d = ts_cluster_start(&(ts_deployment_options){0});
+    char url[URL], name[32], key[40];
+
+    (void)state;
+    snprintf(url, sizeof url, "redis+cluster://127.0.0.1:%d", d->members[0].port);
+    ts_name_on(d, d->members[1].server, "rl:", "office", 0, name);
+    snprintf(key, sizeof key, "rl:%s", name);
+    struct tool tool = start("elect", "--urls", url, "-t", "3s", name, "sh", "-c", "echo leads; exec sleep 600");
+    await_text(&tool, "leads");
+    ts_server_kill(d->members[0].server);
+    ts_set_px(d->members[1].server, key, "0123456789abcdef0123456789abcdef:another", 1500);
+    tool.length = 0;
+    tool.text[0] = '\0';
+    await_text(&tool, "leads");
+    kill(tool.child.pid, SIGTERM);
+    ts_equal(end_of(&tool), -SIGTERM);
 }
 
 /* ---- Checks ---- */
@@ -838,6 +861,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ts_test(the_tool_and_plain_urls_on_a_cluster),
         ts_test(findings_in_a_cluster),
+        ts_test(elect_outlives_its_seed),
         ts_test(credentials_and_listing_in_a_cluster),
         ts_test(a_failover_is_counted_and_logged),
         ts_test(the_tool_behind_sentinel),

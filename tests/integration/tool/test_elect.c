@@ -43,6 +43,40 @@ static void stands_again_after_a_loss(void **state)
     ts_equal(end_of(&tool), -SIGTERM);
 }
 
+/* A pipe can be read only once. The second command is in the caller's process group, ignores what the caller ignored, and has no
+ * descriptor more than the first. */
+static void a_later_term_is_like_the_first(void **state)
+{
+    (void)state;
+    const char *show = "echo \"<$(cut -d ' ' -f 5 /proc/$$/stat) $(grep SigIgn /proc/$$/status) $(ls /proc/self/fd | wc -l)>\"; "
+                       "exec sleep 600";
+    struct tool tool = start_program(
+        "bash", "-c", "trap '' USR1; exec \"$0\" elect --urls-file <(echo $REDLATCH_URLS) -t 3s -c later \"$1\"", TOOL, show);
+    char first[200];
+
+    await_text(&tool, ">\n");
+    snprintf(first, sizeof first, "%.199s", tool.text);
+    kill(tool.child.pid, SIGUSR1); /* It is for the command, and must not cancel the next campaign. */
+    ts_set_px(server, "rl:later", "0123456789abcdef0123456789abcdef:another", 1500);
+    tool.length = 0;
+    tool.text[0] = '\0';
+    await_text(&tool, first);
+    kill(tool.child.pid, SIGTERM);
+    ts_equal(end_of(&tool), -SIGTERM);
+}
+
+/* The library refuses a node timeout of 0, so that shows whose timeout it got. One that is too long for the lease is lowered. */
+static void the_config_file_sets_the_node_timeout(void **state)
+{
+    const char *script = "\"$0\" elect --config <(echo node_timeout_ms = $1) -t 60s timed true";
+
+    (void)state;
+    output_of((const char *[]){"bash", "-c", script, TOOL, "0", NULL});
+    ts_check(output_end == 78 && strstr(output, "node_timeout_ms"), "exit %d: %s", output_end, output);
+    output_of((const char *[]){"bash", "-c", script, TOOL, "60000", NULL});
+    ts_check(output_end == 0, "exit %d: %s", output_end, output);
+}
+
 static void ends_after_a_loss(void **state)
 {
     (void)state;
@@ -87,4 +121,5 @@ static void shows_who_leads(void **state)
 }
 
 TOOL_MAIN(4, "elect", ts_test(ends_with_the_command), ts_test(another_stands_by), ts_test(stands_again_after_a_loss),
-          ts_test(ends_after_a_loss), ts_test(told_before_a_loss), ts_test(shows_who_leads))
+          ts_test(ends_after_a_loss), ts_test(told_before_a_loss), ts_test(shows_who_leads),
+          ts_test(a_later_term_is_like_the_first), ts_test(the_config_file_sets_the_node_timeout))
