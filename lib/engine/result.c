@@ -8,32 +8,13 @@
 
 enum { MOST_READ = 1024, LEAST_RUN = 6 };
 
-/* How many bytes here are bytes of the password, in its order? 0: fewer than LEAST_RUN, which is found out fast: a
- * password may be a token of 64 KB, and each byte of the text is asked for. */
-static size_t run_of(const char *text, size_t length, const char *password, size_t password_len)
+/* Does the text begin with LEAST_RUN bytes of a password? A longer run is a chain of these, so it needs no search of its own. */
+static bool begins_run(const char *text, size_t length, const char *const passwords[2], const size_t lengths[2])
 {
-    size_t longest = 0;
-
-    if (length < LEAST_RUN || !memmem(password, password_len, text, LEAST_RUN))
-        return 0;
-    for (size_t from = 0; from + longest < password_len; from++) {
-        size_t run = 0;
-        while (run < length && from + run < password_len && text[run] == password[from + run])
-            run++;
-        longest = run > longest ? run : longest;
-    }
-    return longest;
-}
-
-static size_t longest_run(const char *text, size_t length, const char *const passwords[2], const size_t lengths[2])
-{
-    size_t longest = 0;
-
-    for (int k = 0; k < 2; k++) {
-        size_t found = lengths[k] < LEAST_RUN ? 0 : run_of(text, length, passwords[k], lengths[k]);
-        longest = found > longest ? found : longest;
-    }
-    return longest;
+    for (int k = 0; k < 2 && length >= LEAST_RUN; k++)
+        if (lengths[k] >= LEAST_RUN && memmem(passwords[k], lengths[k], text, LEAST_RUN))
+            return true;
+    return false;
 }
 
 static char *copy_of(const char *text, size_t length)
@@ -60,13 +41,13 @@ RLI_COLD char *rli_escape(const char *text, size_t length, const struct rli_url 
     }
     for (size_t i = 0; i < length && to + 5 < out + RLI_RESULT_TEXT; i++) {
         unsigned char c = (unsigned char)text[i];
-        size_t run = longest_run(text + i, length - i, passwords, lengths);
-        if (run >= LEAST_RUN && i >= shown_from) {
+        bool secret = begins_run(text + i, length - i, passwords, lengths);
+        if (secret && i >= shown_from) {
             memcpy(to, "***", 3);
             to += 3;
         }
-        if (run >= LEAST_RUN && i + run > shown_from)
-            shown_from = i + run;
+        if (secret)
+            shown_from = i + LEAST_RUN;
         if (i < shown_from)
             continue;
         if (c >= ' ' && c <= '~' && c != '\\') {

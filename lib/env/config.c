@@ -214,14 +214,31 @@ static bool continues_list(struct rli_slice line)
     return starts_with((struct rli_slice){c, line.to}, "://");
 }
 
-/* After a comma, may the line be the next host of a Sentinel or Cluster URL? A line that could set a key never is. */
-static bool continues_hosts(struct rli_slice list, struct rli_slice line)
+/* What the lines of a list have shown so far. Each line is scanned once, so a long list takes linear time. */
+struct list_state {
+    bool has_hosts; /* it has a Sentinel or Cluster URL */
+    bool ends_with_comma;
+};
+
+static void note_line(struct list_state *list, struct rli_slice line)
 {
-    const char *sentinel = strcasestr(list.from, "+sentinel://"), *cluster = strcasestr(list.from, "+cluster://");
+    static const char *const schemes[] = {"+sentinel://", "+cluster://"};
+
+    for (const char *c = line.from; c < line.to; c++)
+        for (size_t i = 0; *c == '+' && i < sizeof schemes / sizeof *schemes; i++)
+            if ((size_t)(line.to - c) >= strlen(schemes[i]))
+                list->has_hosts |= rli_text_is((struct rli_slice){c, c + strlen(schemes[i])}, schemes[i]);
+    if (line.from < line.to)
+        list->ends_with_comma = ends_with(line, ",");
+}
+
+/* After a comma, may the line be the next host of a Sentinel or Cluster URL? A line that could set a key never is. */
+static bool continues_hosts(struct list_state list, struct rli_slice line)
+{
     struct rli_slice name = {line.from, line.from};
     bool exact;
 
-    if (!ends_with(list, ",") || !((sentinel && sentinel < list.to) || (cluster && cluster < list.to)))
+    if (!list.ends_with_comma || !list.has_hosts)
         return false;
     while (name.to < line.to && is_key_byte(*name.to))
         name.to++;
@@ -235,15 +252,18 @@ static int read_urls(struct parser *p, const char *from, struct rli_slice *ret)
 {
     const char *start = p->line_start;
     uint32_t line = p->line;
+    struct list_state list = {0};
     int rc = clean_url_line(p, from);
 
+    note_line(&list, rest_of_line(p, from));
     while (!rc && *p->line_end) {
         char *next = p->line_end + 1;
         struct rli_slice next_line = rli_text_trim((struct rli_slice){next, next + strcspn(next, "\n")});
-        if (!continues_list(next_line) && !continues_hosts(rest_of_line(p, from), next_line))
+        if (!continues_list(next_line) && !continues_hosts(list, next_line))
             break;
         start_line(p, next);
         rc = clean_url_line(p, next);
+        note_line(&list, rest_of_line(p, next));
     }
     if (rc)
         return rc;

@@ -7,7 +7,9 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -445,6 +447,50 @@ static void limits_are_above_real_input(void **state)
     assert_int_equal(rl_find_fault(text + 1, NULL, NULL, NULL), RL_FAULT_NONE);
 }
 
+/* Returns the processor time that all readers take for the head and then about `size` bytes, half of each filler. */
+static double seconds_to_read(const char *head, const char *const fillers[2], size_t size)
+{
+    char *end = stpcpy(text, head);
+    const char *urls;
+    rl_options options;
+
+    for (size_t half = 1; half <= 2; half++)
+        while ((size_t)(end - text) < half * size / 2)
+            end = stpcpy(end, fillers[half - 1]);
+    write_bytes(text, (size_t)(end - text));
+    rl_options_init(&options);
+    clock_t began = clock();
+    int results[] = {rl_options_read_with(path, &options, buffer, sizeof buffer, &urls, &error),
+                     rl_urls_read(path, buffer, sizeof buffer, &error), rl_find_fault(text, NULL, NULL, NULL)};
+    (void)results;
+    return (double)(clock() - began) / CLOCKS_PER_SEC;
+}
+
+/* Sixteen times the input may cost 64 times the processor time; quadratic work costs 256 times. The machine's load does not count. */
+static void reading_takes_linear_time(void **state)
+{
+    static const char *const cases[][3] = {
+        {"urls = redis+cluster://a,\n", "10.0.0.1:7000,\n", "10.0.0.1:7000,\n"},
+        {"urls =\n", "\n", "redis+sentinel://a,\nb.c,\n"},
+        {"", "urls = redis://a,\nprefix = x\n", "# comment\n"},
+        {"urls = redis://a", ",\n", " ;"},
+        {"redis://a?", "db=1&", "password=p&"},
+        {"redis://", "a:?=", "@"},
+        {"prefix = ", "\xc2\xa0", "\xc3\xa4"},
+    };
+    enum { LARGE = RL_MAX_INPUT / 2 };
+
+    (void)state;
+    if (getenv("RL_TEST_SLOW")) /* NOLINT(concurrency-mt-unsafe) */
+        skip();                 /* The sanitizers' strict string checks read the whole text in every call. */
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        double small = seconds_to_read(cases[i][0], cases[i] + 1, LARGE / 16);
+        double large = seconds_to_read(cases[i][0], cases[i] + 1, LARGE);
+        if (large > 64 * small + 0.1)
+            fail_msg("case %zu: %.3f s, and %.3f s for a sixteenth", i, large, small);
+    }
+}
+
 /* ---- Durations ---- */
 
 static void any_duration_reads_back(void **state)
@@ -528,19 +574,13 @@ static int remove_file(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_list_reads_back),
-        cmocka_unit_test(any_url_file_reads_back),
-        cmocka_unit_test(ambiguous_urls_are_refused),
-        cmocka_unit_test(only_an_explicit_query_weakens_tls),
-        cmocka_unit_test(any_config_reads_back),
-        cmocka_unit_test(hosts_may_continue_on_the_next_line),
-        cmocka_unit_test(every_option_has_a_key),
-        cmocka_unit_test(a_query_does_not_override_verify_full),
-        cmocka_unit_test(tuning_parameters_are_ignored),
-        cmocka_unit_test(refusals_name_line_and_cause),
-        cmocka_unit_test(limits_are_above_real_input),
-        cmocka_unit_test(any_duration_reads_back),
-        cmocka_unit_test(election_options_are_explained),
+        cmocka_unit_test(any_list_reads_back),           cmocka_unit_test(any_url_file_reads_back),
+        cmocka_unit_test(ambiguous_urls_are_refused),    cmocka_unit_test(only_an_explicit_query_weakens_tls),
+        cmocka_unit_test(any_config_reads_back),         cmocka_unit_test(hosts_may_continue_on_the_next_line),
+        cmocka_unit_test(every_option_has_a_key),        cmocka_unit_test(a_query_does_not_override_verify_full),
+        cmocka_unit_test(tuning_parameters_are_ignored), cmocka_unit_test(refusals_name_line_and_cause),
+        cmocka_unit_test(limits_are_above_real_input),   cmocka_unit_test(reading_takes_linear_time),
+        cmocka_unit_test(any_duration_reads_back),       cmocka_unit_test(election_options_are_explained),
     };
     return cmocka_run_group_tests_name("input", tests, make_file, remove_file);
 }
