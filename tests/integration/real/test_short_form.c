@@ -43,10 +43,17 @@ static void refused_arguments_are_explained(void **state)
     rl_options options = options_with(0, 300);
     const char *const twice[] = {"a", "a"};
     rl_request request = {.size = sizeof request, .ttl_ms = LONG};
+    struct {
+        rl_options known;
+        int64_t unknown;
+    } newer = {options_with(0, 300), 1};
     rl_async *async;
     rl_lock *lock;
 
     (void)state;
+    newer.known.size = sizeof newer;
+    check_error(rl_client_new(p.urls, &newer.known, &none, NULL), RL_E_UNSUPPORTED,
+                rl_strfault(RL_FAULT_NEWER)); /* the longest text */
     check_error(rl_client_new("redis://:sesame@a,redis://b:x", NULL, &none, NULL), RL_E_INVALID, "URLs, character ");
     ts_check(!strstr(rl_last_error(), "sesame"), "%s", rl_last_error());
     check_error(rl_client_new(p.urls, &options, &none, NULL), RL_E_INVALID, rl_strfault(RL_FAULT_NODE_TIMEOUT));
