@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* hiredis_connect.c - locks over connections that the service's own hiredis code makes, here with a login and a database.
  *
+ * build: cc hiredis_connect.c $(pkg-config --cflags --libs redlatch hiredis)
  * usage: [REDIS_PASSWORD=...] hiredis_connect [URL[,URL...] [NAME]]
  */
 #include <hiredis.h>

@@ -28,6 +28,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+GENERATED = r".\" Generated from the header. Do not edit."
 COMMENT = r"/\*(?:(?!\*/).)*\*/"
 TOKEN = re.compile(
     rf"(?P<comment>{COMMENT})"
@@ -228,7 +229,7 @@ class Manual:
 
     def write(self, names: list[str], purpose: str, body: list[str], see_also: list[str]) -> None:
         lines = [
-            r".\" Generated from the header. Do not edit.",
+            GENERATED,
             f'.TH {names[0].upper()} 3 {self.date} "redlatch {self.version}"',
             ".nh",
             ".ad l",
@@ -300,6 +301,16 @@ class Manual:
         self.write([header], summary(purpose), body, index)
 
 
+def remove_generated(directory: Path) -> None:
+    """Remove the pages of an earlier run and the links to them, but nobody else's pages."""
+    heads = {p: p.read_bytes().partition(b"\n")[0] for p in directory.glob("*.3") if p.is_file()}
+    ours = {GENERATED.encode()}
+    ours |= {b".so man3/" + os.fsencode(p.name) for p, head in heads.items() if head in ours}
+    for page, head in heads.items():
+        if head in ours:
+            page.unlink()
+
+
 def main() -> None:
     if len(sys.argv) < 4:
         sys.exit("usage: generate.py VERSION OUTPUT_DIRECTORY HEADER...")
@@ -312,8 +323,7 @@ def main() -> None:
     date = time.strftime("%Y-%m-%d", time.gmtime(float(changed)))
     manual = Manual(version, date, Path(directory), known, parts)
     manual.directory.mkdir(parents=True, exist_ok=True)
-    for stale in manual.directory.glob("*.3"):  # a removed function leaves no page behind
-        stale.unlink()
+    remove_generated(manual.directory)  # a removed function leaves no page behind
     for header, blocks in headers.items():
         manual.write_overview(header, blocks)
         for page in group_into_pages(blocks):

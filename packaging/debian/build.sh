@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # Builds the Debian packages of the sources as they are here, and shows them to lintian, which must have nothing to say.
-# usage: build.sh DIRECTORY     (all goes there; it is emptied. DEB_BUILD_OPTIONS=nocheck leaves the unit tests out)
+# usage: build.sh [DIRECTORY]     puts the packages there; the default is build/debian. DEB_BUILD_OPTIONS=nocheck skips the unit tests
 set -euo pipefail
-mkdir -p "$1"
-work=$(realpath "$1")
-cd "$(dirname "$0")/../.."
-rm -rf "${work:?}"/*
+root=$(realpath "$(dirname "$0")/../..")
+destination=$(realpath -m -- "${1:-$root/build/debian}")
+mkdir -p "$destination"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$root"
 
 version=$(sed -nE "s/^  version: '([^']+)'.*/\1/p" meson.build)
 packaged=$(dpkg-parsechangelog -l packaging/debian/changelog -S Version)
@@ -21,6 +23,7 @@ rm "$work/redlatch/debian/build.sh"
 cd "$work/redlatch"
 # -d: what is needed may have come from elsewhere than packages.
 dpkg-buildpackage --unsigned-source --unsigned-changes -d
+find "$work" -maxdepth 1 -type f -exec cp -t "$destination" {} +
 # What only an upload to Debian and a public address would bring.
 not_yet=initial-upload-closes-no-bugs,debian-watch-file-is-missing,no-homepage-field
 lintian --allow-root --display-info --pedantic --suppress-tags "$not_yet" --fail-on error,warning,info,pedantic ../*.changes

@@ -68,16 +68,17 @@ END
 
 # unpack_libraries ARCHITECTURE ROOT: Debian's hiredis, cmocka and Lua, without changing this system's package lists.
 unpack_libraries() {
-    local root=$2 packages=(libhiredis-dev libcmocka-dev liblua5.1-0-dev) package
-    local apt=(-o "APT::Architecture=$1" -o "APT::Architectures=$1" -o "Dir::State::lists=$root/apt/lists" -o "Dir::Cache=$root/apt"
-        -o Dir::State::status=/dev/null -o APT::Sandbox::User=root -o Acquire::Languages=none)
+    local root=$2 packages=(libhiredis-dev libcmocka-dev liblua5.1-0-dev) package cache
     [ ! -e "$root/complete" ] || return 0
-    mkdir -p "$root"/apt/{lists,archives}/partial
+    mkdir -p "$root" && cache=$(mktemp -d "$root/apt.XXXXXX") || return 1
+    local apt=(-o "APT::Architecture=$1" -o "APT::Architectures=$1" -o "Dir::State::lists=$cache/lists" -o "Dir::Cache=$cache"
+        -o Dir::State::status=/dev/null -o APT::Sandbox::User=root -o Acquire::Languages=none)
+    mkdir -p "$cache"/{lists,archives}/partial
     apt-get -qq "${apt[@]}" update || return 1
     mapfile -t -O 3 packages < <(apt-cache "${apt[@]}" depends "${packages[@]}" | sed -nE 's/^ *Depends: (lib(hiredis|cmocka|lua).*)/\1/p')
-    (cd "$root/apt" && apt-get -qq "${apt[@]}" download "${packages[@]}") || return 1
-    for package in "$root"/apt/*.deb; do dpkg -x "$package" "$root" || return 1; done
-    rm -rf "$root/apt"
+    (cd "$cache" && apt-get -qq "${apt[@]}" download "${packages[@]}") || return 1
+    for package in "$cache"/*.deb; do dpkg -x "$package" "$root" || return 1; done
+    rm -rf "$cache"
     touch "$root/complete"
 }
 

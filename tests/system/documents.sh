@@ -100,7 +100,8 @@ $(cat "$1")
 END
     fi
     local flags
-    read -ra flags <<<"$(pkg-config --cflags --libs redlatch-event libevent_core hiredis | sed 's/-I\([^ ]*hiredis\)/-isystem \1/')"
+    # A reader adds libraries, but no include directory: hiredis is found only as <hiredis/hiredis.h>.
+    read -ra flags <<<"$(pkg-config --cflags --libs redlatch-event libevent_core hiredis | sed 's|-I\([^ ]*\)/hiredis |-isystem \1 |g')"
     "${cc[@]}" -std=c11 -Wall -Wextra -Wno-unused-parameter -Wpedantic -Werror -include "$work/context.h" "$work/example.c" \
         -o "$work/example" "${flags[@]}" && timeout 60 "$work/example"
 }

@@ -3,13 +3,13 @@
 # Programs outside the checkout take and release a lock, with each kind of library: installed from the release archive and found by
 # pkg-config and CMake; and built from the archive or a git URL, as a subproject of meson or CMake.
 #
-# usage: outside.sh DIRECTORY     works in DIRECTORY, which it empties; prints a line beginning with "ok: " for each thing that works,
-#                                 or with "skipped: "
+# usage: outside.sh DIRECTORY     works in DIRECTORY, which must be new or empty; prints a line beginning with "ok: " for each thing
+#                                 that works, or with "skipped: "
 set -euo pipefail
 mkdir -p "$1"
 work=$(realpath "$1")
 cd "$(dirname "$0")/../.."
-rm -rf "${work:?}"/*
+[ -z "$(ls -A "$work")" ] || { echo "$work is not empty"; exit 2; }
 export LC_ALL=C.UTF-8
 
 libdir=lib/$("${CC:-cc}" -print-multiarch) # two levels deep, where there is such a name
@@ -83,14 +83,15 @@ by_cmake() {
     echo "ok: CMake, default_library=$kind"
 }
 
-# A parent with a default_library of its own, which redlatch is to follow. The static one has the archive, the shared one a git URL.
+# A parent with a default_library of its own, which redlatch is to follow. The static one has the archive of meson dist, the shared one a git URL.
 by_subproject() {
     local kind=$1 project=$work/parent-$1 build=$work/parent-$1/build extra
     cp -r examples/outside "$project"
     mkdir -p "$project/subprojects/packagefiles"
     if [ "$kind" = static ]; then
         cp packaging/redlatch.wrap "$project/subprojects"
-        cp "$archive" "$project/subprojects/packagefiles"
+        meson dist -C "$work/$kind" --no-tests
+        cp "$work/$kind"/meson-dist/*.tar.xz "$project/subprojects/packagefiles"
     else
         printf '[wrap-git]\nurl = file://%s\nrevision = main\n' "$sources" >"$project/subprojects/redlatch.wrap"
         sed -n '/^\[provide\]/,$p' packaging/redlatch.wrap >>"$project/subprojects/redlatch.wrap"

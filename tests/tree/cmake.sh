@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# CMakeLists.txt finds the sources that meson compiles, and meson's options. Configures only; tests/system/outside.sh builds.
+# CMakeLists.txt finds the sources that meson compiles, and meson's options. It finds the header of a parent's hiredis
+# target. tests/system/outside.sh builds the whole.
 # usage: cmake.sh ARCHIVE...      the static libraries that meson has built
 set -euo pipefail
 command -v cmake >/dev/null || { echo 'SKIP: cmake is not installed' && exit 77; }
@@ -17,4 +18,24 @@ cmake -S "$(dirname "$0")/../.." -B "$work/build" -Werror=dev -DCMAKE_EXPORT_COM
 sed -nE 's|^ *"file": ".*/([^/]+)/([^/]+)",?$|\1_\2|p' "$work/build/compile_commands.json" | sed 's/^build_//' | sort >"$work/cmake"
 diff "$work/meson" "$work/cmake" || { echo 'meson (<) and CMake (>) compile different sources' && exit 1; }
 grep -x 'REDLATCH_USDT:STRING=auto' "$work/build/CMakeCache.txt"
+
+# The versions of hiredis export different include directories.
+source=$(realpath "$(dirname "$0")/../..")
+mkdir -p "$work/prefix/include" "$work/parent"
+ln -s "$(pkg-config --variable=includedir hiredis | sed 's|/hiredis$||')/hiredis" "$work/prefix/include/hiredis"
+cat >"$work/parent/CMakeLists.txt" <<END
+cmake_minimum_required(VERSION 3.16)
+project(parent C)
+add_library(hiredis::hiredis INTERFACE IMPORTED)
+if(DIRECTORY)
+  target_include_directories(hiredis::hiredis INTERFACE \${DIRECTORY})
+endif()
+add_subdirectory("$source" redlatch)
+END
+directories=("$work"/prefix/{.,include,include/hiredis})
+[ ! -e /usr/include/hiredis/hiredis.h ] || directories+=('')
+for directory in "${directories[@]}"; do
+    cmake -G Ninja -S "$work/parent" -B "$work/parent/build" -DDIRECTORY="$directory" -DREDLATCH_TLS=OFF -DREDLATCH_EVENT=OFF >/dev/null
+    ninja -C "$work/parent/build" redlatch/CMakeFiles/redlatch.dir/lib/proto/codec.c.o
+done
 echo "$(wc -l <"$work/cmake") sources in both builds"

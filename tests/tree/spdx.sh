@@ -34,9 +34,10 @@ for file in $files; do
     case $(head -n 1 "$file") in '#!'*) after=1 ;; esac
     [ "$(sed -n "$((after + 1))p" "$file")" != "$line" ] || continue
     if [ "${1:-}" = --add ]; then
-        { head -n "$after" "$file" && echo "$line" && tail -n "+$((after + 1))" "$file"; } >"$file.spdx"
-        cat "$file.spdx" >"$file" # which keeps its mode
-        rm "$file.spdx"
+        copy=$(mktemp)
+        { head -n "$after" "$file" && echo "$line" && tail -n "+$((after + 1))" "$file"; } >"$copy"
+        cat "$copy" >"$file" # which keeps its mode
+        rm "$copy"
     else
         echo "${file#./}: there should be: $line"
         missing=1

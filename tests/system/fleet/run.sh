@@ -6,7 +6,7 @@
 #
 # usage: run.sh WORKER CACHE-DIR
 #   WORKER      the built worker.c
-#   CACHE-DIR   where the npm and pip packages are kept between runs; outside the source tree
+#   CACHE-DIR   where the npm and pip packages are kept between runs, in redlatch-fleet/; outside the source tree
 #   FLEET_SECONDS=n   length of each round (default 4)
 #
 # Each contender raises a shared counter under the lock, not atomically, and prints how many sections it claims. A round passes if
@@ -18,7 +18,7 @@ set -u
 here=$(cd "$(dirname "$0")" && pwd)
 [ $# -eq 2 ] || { sed -n '3,15s/^# \{0,1\}//p' "$0"; exit 2; }
 worker=$(realpath "$1") || exit 2
-cache=$(mkdir -p "$2" && realpath "$2") || exit 2
+cache=$(mkdir -p "$2/redlatch-fleet" && realpath "$2/redlatch-fleet") || exit 2
 seconds=${FLEET_SECONDS:-4}
 key=fleet:invoice-42
 
