@@ -2,6 +2,20 @@
 /* connect.c - the life cycle of a connection: name resolution, trying each address, sending the
  * handshake, back-off, and closing.
  *
+ * A node is in one of these states, and only rli_node_enter changes it:
+ *
+ *   OFF         The node has no socket. The next request, or R4, starts an attempt once the back-off has ended.
+ *   RESOLVING   The host name is being looked up. A numeric address, a path or a connect callback skips this.
+ *   CONNECTING  TCP and TLS are being set up with one address. If that fails, the next address gets its turn.
+ *   GREETING    The handshake has been sent, and its replies or the verdict on the canary are awaited. The node returns to
+ *               CONNECTING to try the next address, other credentials, another canary key, or a handshake without HELLO.
+ *   READY       Requests are written. In the states above they wait.
+ *   DRAINING    The connection was given up while it owed a reply that decides whether a key stays behind. It takes no
+ *               request, and ends at the last reply, at the end of the stream, or after the clean-up timeout.
+ *   UNROUTED    The node has no server and never leaves this state. It holds a voter's requests until they have a route.
+ *
+ * RESOLVING, CONNECTING and GREETING share one node timeout. Every state but UNROUTED can lead to OFF.
+ *
  * When a connection is lost, only requests that create nothing are sent again. A connection that
  * owes a clean-up is never reset: it is shut down and read to its end (S3). */
 #include "conn/connect.h"
@@ -23,6 +37,22 @@ static const rli_span attempt_share = 125 * RLI_MS; /* however much the node is 
 static const rli_span backlog_retry = 5 * RLI_MS;
 static const rli_span misplaced_for = 500 * RLI_MS; /* a connection to a server that is no master lasts so long at least */
 
+RLI_COLD void rli_node_enter(struct rli_node *node, enum rli_node_state state)
+{
+    static const unsigned successors[RLI_NODE_UNROUTED + 1] = {
+        [RLI_NODE_OFF] = 1U << RLI_NODE_OFF | 1U << RLI_NODE_RESOLVING | 1U << RLI_NODE_CONNECTING | 1U << RLI_NODE_UNROUTED,
+        [RLI_NODE_RESOLVING] = 1U << RLI_NODE_OFF | 1U << RLI_NODE_RESOLVING | 1U << RLI_NODE_CONNECTING,
+        [RLI_NODE_CONNECTING] = 1U << RLI_NODE_OFF | 1U << RLI_NODE_CONNECTING | 1U << RLI_NODE_GREETING,
+        [RLI_NODE_GREETING] = 1U << RLI_NODE_OFF | 1U << RLI_NODE_CONNECTING | 1U << RLI_NODE_READY,
+        [RLI_NODE_READY] = 1U << RLI_NODE_OFF | 1U << RLI_NODE_DRAINING,
+        [RLI_NODE_DRAINING] = 1U << RLI_NODE_OFF,
+    };
+
+    assert(successors[node->state] & 1U << state);
+    (void)successors;
+    node->state = state;
+}
+
 /* The driver is told to close what there is of a connection. */
 static void end_connection(struct rli_node *node)
 {
@@ -36,7 +66,7 @@ static void end_connection(struct rli_node *node)
 
 RLI_COLD static void disconnect(struct rli_node *node)
 {
-    node->state = RLI_NODE_OFF;
+    rli_node_enter(node, RLI_NODE_OFF);
     node->trust.intent = RLI_INTENT_READ;
     end_connection(node);
 }
@@ -121,7 +151,7 @@ RLI_COLD static void set_address_deadline(struct rli_node *node, rli_instant now
 
 static void try_address(struct rli_node *node, rli_instant now)
 {
-    node->state = RLI_NODE_CONNECTING;
+    rli_node_enter(node, RLI_NODE_CONNECTING);
     node->retry_at = RLI_NEVER;
     node->granted = false;
     set_address_deadline(node, now);
@@ -150,7 +180,7 @@ static void try_addresses(struct rli_node *node, rli_instant now)
     if (node->origin)
         drop_forbidden_addresses(node);
     if (!node->address_count) { /* the tick ends the attempt, since the caller may be in the middle of sending */
-        node->state = RLI_NODE_RESOLVING;
+        rli_node_enter(node, RLI_NODE_RESOLVING);
         node->conn.forbidden = node->granted = true;
         node->expires = now;
         return;
@@ -191,7 +221,7 @@ RLI_COLD void rli_node_connect(struct rli_node *node, rli_instant now)
         node->address_count = 1;
         try_addresses(node, now);
     } else { /* again at every reconnect: the name may have moved */
-        node->state = RLI_NODE_RESOLVING;
+        rli_node_enter(node, RLI_NODE_RESOLVING);
         node->granted = false;
         rli_node_want(node, RLI_WANT_RESOLVE);
     }
@@ -367,7 +397,7 @@ void rli_node_connected(struct rli_node *node, rli_instant now)
 {
     if (node->state != RLI_NODE_CONNECTING)
         return;
-    node->state = RLI_NODE_GREETING;
+    rli_node_enter(node, RLI_NODE_GREETING);
     node->granted = false;
     node->conn.securing = false;
     node->conn.heard = node->conn.used = node->conn.greeted = now;
@@ -502,7 +532,7 @@ RLI_COLD void rli_node_ended(struct rli_node *node, int sys_errno, rli_instant n
 /* The server gets the chance to read all that was written (S3.3). */
 static void drain(struct rli_node *node, rli_instant now)
 {
-    node->state = RLI_NODE_DRAINING;
+    rli_node_enter(node, RLI_NODE_DRAINING);
     node->trust.bare = false;
     node->expires = rli_add(now, node->env->terms.cleanup_timeout);
     rli_node_want(node, RLI_WANT_SHUTDOWN);
@@ -539,6 +569,19 @@ RLI_COLD void rli_node_give_up_garbled(struct rli_node *node, const char *words,
     else
         disconnect(node);
     rli_node_lose_owed(node, false, RL_NODE_ERROR, EPROTO, words, now);
+    reconnect_if_wanted(node, now);
+}
+
+RLI_COLD void rli_node_reopen(struct rli_node *node, rli_instant now)
+{
+    if (rli_node_owes(node)) {
+        remember_peer(node);
+        drain(node, now);
+        rli_node_go_deaf(node, now);
+        return;
+    }
+    disconnect(node);
+    rli_node_lose_owed(node, true, RL_NODE_NO_ANSWER, ECONNABORTED, NULL, now);
     reconnect_if_wanted(node, now);
 }
 

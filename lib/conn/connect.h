@@ -5,6 +5,9 @@
 
 #include "conn/pipeline.h"
 
+/* Changes the node's state. The states and their order are described in connect.c. */
+void rli_node_enter(struct rli_node *node, enum rli_node_state state);
+
 void rli_node_connect(struct rli_node *node, rli_instant now); /* the node must be RLI_NODE_OFF */
 void rli_node_call(struct rli_node *node, rli_instant now);    /* connects, unless connected or backing off */
 bool rli_node_is_awaited(const struct rli_node *node);         /* do requests wait for a connection attempt, or for a poll? */
@@ -43,6 +46,8 @@ bool rli_node_greet_without_hello(struct rli_node *node, int sys_errno, rli_inst
 void rli_node_give_up_connecting(struct rli_node *node, rli_instant now);
 void rli_node_give_up_silent(struct rli_node *node, rli_instant now);
 void rli_node_give_up_garbled(struct rli_node *node, const char *words, rli_instant now);
+/* Ends a ready connection through no fault of its server, so that the next request makes a new handshake. */
+void rli_node_reopen(struct rli_node *node, rli_instant now);
 /* Gives the connection up without waiting for its replies. Requests that may be sent again are left in `waiting`. */
 void rli_node_abandon(struct rli_node *node, rli_instant now);
 void rli_node_drained(struct rli_node *node, rli_instant now);

@@ -10,7 +10,7 @@
 
 static const rli_span given_up_after = 10000 * RLI_MS; /* past the deadline of its oldest answer */
 static const rli_span idle_is_suspect = 10 * RLI_MS;   /* sooner no server is restarted */
-static const rli_span hush_first = 10000 * RLI_MS, hush_most = 3600000 * RLI_MS;
+static const rli_span hush_first = 500 * RLI_MS, hush_most = 3600000 * RLI_MS;
 enum { MOST_UNSENT = 1024 * 1024, EVER_UNSENT = 16 * MOST_UNSENT };
 
 /* ---- Writing requests ------------------------------------------------------------------------ */
@@ -125,16 +125,25 @@ static void send_waiting(struct rli_node *node, uint64_t before, rli_instant now
     }
 }
 
+/* A failure at HELLO may come from a server that stalled or restarted as well as from a proxy that does not know the command.
+ * The first connection without HELLO is therefore short, and only failures in a row make the next one longer. */
+static void limit_time_without_hello(struct rli_node *node)
+{
+    if (node->conn.hushed)
+        node->hush = node->hush ? rli_min(4 * node->hush, hush_most) : hush_first;
+    else if (!node->fails_to_push)
+        node->hush = 0;
+}
+
 static void ready(struct rli_node *node, rli_instant now)
 {
-    node->state = RLI_NODE_READY;
+    rli_node_enter(node, RLI_NODE_READY);
     node->counts->connects_ok++;
     rli_node_tell(node, true, now);
     node->reconnecting = node->dropped = false;
     rli_out_wipe(&node->out);
     node->worked = node->addresses[node->address];
-    if (node->conn.hushed)
-        node->hush = node->hush ? rli_min(2 * node->hush, hush_most) : hush_first;
+    limit_time_without_hello(node);
     rli_node_name_channel(node);
     send_kills(node, now);
     rli_node_introduce(node, now);
@@ -201,8 +210,16 @@ void rli_node_new_login(struct rli_node *node, rli_instant now)
     rli_out_wipe(&node->out);
     if (node->state == RLI_NODE_GREETING)
         rli_node_greet_again(node, now);
-    else
-        node->conn.outdated = node->state == RLI_NODE_READY && node->url->password;
+    if (node->state != RLI_NODE_READY)
+        return;
+    /* Locks are refused here because of what the last user was denied, and only a handshake asks for all of that again. */
+    if (node->keeps_locks && rli_node_is_blind(node) && rli_node_is_watched(node)) {
+        rli_node_reopen(node, now);
+        return;
+    }
+    node->conn.outdated = node->url->password;
+    if (!node->channel[0]) /* The new user may be allowed to subscribe. */
+        rli_node_name_channel(node);
 }
 
 void rli_node_hurry(struct rli_node *node, rli_instant now)
@@ -346,6 +363,7 @@ static void take(struct rli_node *node, enum rli_next next, const struct rli_rep
         rli_node_lose_owed(node, false, RL_NODE_ERROR, EPROTO, garbage, now);
     } else {
         node->mute = node->owed.first == &node->subscribing; /* it said yes to HELLO 3, but does not push */
+        node->fails_to_push |= node->mute;
         rli_node_give_up_garbled(node, next == RLI_NEXT_REPLY ? "unexpected extra reply" : garbage, now);
     }
 }

@@ -134,6 +134,7 @@ RLI_COLD void rli_node_subscribed(struct rli_node *node, const struct rli_reply 
 {
     if (reply->type != RLI_ERROR) {
         node->hush = 0;
+        node->fails_to_push = false;
         return;
     }
     node->channel[0] = '\0';

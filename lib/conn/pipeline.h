@@ -190,11 +190,12 @@ struct rli_node {
     struct rli_request subscribing;
     struct rli_request login;
     struct rli_request introductions[2];
-    bool unwanted;  /* the server has refused those: this client does not try them again */
-    bool dirty;     /* it is in the pool's list */
-    bool listening; /* SUBSCRIBE was written */
-    bool mute;      /* the next greeting does without HELLO */
-    rli_span hush;  /* so long does a connection without HELLO last: the server may only have been busy */
+    bool unwanted;      /* the server has refused those: this client does not try them again */
+    bool dirty;         /* it is in the pool's list */
+    bool listening;     /* SUBSCRIBE was written */
+    bool mute;          /* the next greeting does without HELLO */
+    bool fails_to_push; /* The server has accepted HELLO 3, but has not answered SUBSCRIBE with a push. */
+    rli_span hush;      /* so long does a connection without HELLO last: the server may only have been busy */
 
     rli_instant begun;           /* when the last attempt to connect began */
     rli_instant eager_at;        /* until when its share of attempts is used up, at least */

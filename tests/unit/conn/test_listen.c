@@ -220,29 +220,57 @@ static void pass_silent_hello(void)
     expect_state(RLI_NODE_READY);
 }
 
+static void ask_for_greeting(void)
+{
+    forget_log();
+    ask(RLI_EXTEND, "hello", 250 * MS);
+    alone.node.want = 0;
+    rli_node_connected(&alone.node, fake.now);
+    expect_sent("HELLO 3", GREETING);
+}
+
+static void expect_hello_again_after(int64_t ms)
+{
+    fake.now += (ms - 100) * MS;
+    ask(RLI_EXTEND, "y", 250 * MS);
+    expect_sent(EXTEND("y"));
+    receive(":1\r\n");
+    expect_state(RLI_NODE_READY);
+    fake.now += 100 * MS;
+    ask(RLI_EXTEND, "z", 250 * MS);
+    expect_sent(EXTEND("z"));
+    receive(":1\r\n");
+    expect_state(RLI_NODE_OFF);
+    ask_for_greeting();
+}
+
 /* A proxy never answers HELLO, nor what comes behind it: every other attempt does without. But it may have been a server that was busy: the
  * connection makes room for one with HELLO, the sooner the less often that was in vain. */
 static void hello_may_never_be_answered(void **state)
 {
     (void)state;
     begin_greeting();
-    for (int64_t lasts = 10000; lasts <= 40000; lasts *= 2) {
+    for (int64_t lasts = 500; lasts <= 32000; lasts *= 4) {
         pass_silent_hello();
-        fake.now += (lasts - 1000) * MS;
-        ask(RLI_EXTEND, "y", 250 * MS);
-        expect_sent(EXTEND("y"));
+        expect_hello_again_after(lasts);
+    }
+    end();
+}
+
+/* A server that answers HELLO again had only stalled, so its next stall is forgotten as quickly. Nobody has to subscribe for that. */
+static void each_stall_is_forgotten_at_once(void **state)
+{
+    (void)state;
+    begin_greeting();
+    for (int stall = 0; stall < 3; stall++) {
+        pass_silent_hello();
+        expect_hello_again_after(500);
+        receive(HELLO_ANSWER "+OK\r\n" REST_OF_GREETING);
+        assert_non_null(rli_node_channel(&alone.node));
+        expect_sent(EXTEND("hello"));
         receive(":1\r\n");
-        expect_state(RLI_NODE_READY);
-        fake.now += 1000 * MS;
-        ask(RLI_EXTEND, "z", 250 * MS);
-        expect_sent(EXTEND("z"));
-        receive(":1\r\n");
-        expect_state(RLI_NODE_OFF);
-        forget_log();
-        ask(RLI_EXTEND, "hello", 250 * MS);
-        alone.node.want = 0;
-        rli_node_connected(&alone.node, fake.now);
-        expect_sent("HELLO 3", GREETING);
+        rli_node_ended(&alone.node, 0, fake.now);
+        ask_for_greeting();
     }
     end();
 }
@@ -274,6 +302,18 @@ static void subscribe_may_be_refused(void **state)
     wait_for("b");
     expect_log("not sent");
     expect_nothing_sent();
+    end();
+}
+
+static void another_user_may_subscribe(void **state)
+{
+    (void)state;
+    begin_listener();
+    wait_for("a");
+    receive("-NOPERM this user has no permissions to access one of the channels used as arguments\r\n:1\r\n");
+    assert_null(rli_node_channel(&alone.node));
+    rli_node_new_login(&alone.node, fake.now);
+    assert_true(rli_node_listen(&alone.node, fake.now));
     end();
 }
 
@@ -392,6 +432,8 @@ int main(void)
         cmocka_unit_test(a_connection_that_is_given_up_is_deaf),
         cmocka_unit_test(what_does_not_belong_there_ends_the_connection),
         cmocka_unit_test(hello_may_never_be_answered),
+        cmocka_unit_test(each_stall_is_forgotten_at_once),
+        cmocka_unit_test(another_user_may_subscribe),
         cmocka_unit_test(without_a_queue_nothing_changes),
         cmocka_unit_test(a_prefix_with_a_line_feed_has_no_channel),
     };
