@@ -164,7 +164,8 @@ enum rl_finding_code {
     RL_FINDING_SOURCES_DISAGREE = 29,   /* they name different primaries */
     RL_FINDING_SLOTS_MIGRATING = 30,    /* locks in these slots may be refused */
     RL_FINDING_SLOTS_UNSERVED = 31,     /* no majority names a primary for them */
-    RL_FINDING_TRUST_ALL = 32           /* trust is all, so a failover starts no grace period */
+    RL_FINDING_TRUST_ALL = 32,          /* trust is all, so a failover starts no grace period */
+    RL_FINDING_TAGGED_PREFIX = 33       /* trust is auto, and the prefix's hash tag leaves a cluster one canary. Since 0.4 */
 };
 typedef struct rl_finding {
     size_t size;        /* as in rl_node_result */

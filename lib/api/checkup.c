@@ -4,6 +4,7 @@
 #include "api/copies.h"
 #include "api/finding.h"
 #include "proto/answer.h"
+#include "proto/hash_slot.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -101,6 +102,7 @@ static void add_terms(const struct rli_env *env, struct rli_facts *facts)
     facts->of[RLI_FACT_STRICT] = env->trust == RLI_TRUST_STRICT && !env->proxy;
     facts->of[RLI_FACT_AUTO] = env->trust == RLI_TRUST_AUTO && !env->proxy;
     facts->of[RLI_FACT_TRUST_ALL] = !env->trust;
+    facts->of[RLI_FACT_TAGGED_PREFIX] = rli_has_hash_tag(env->prefix, env->prefix_len);
     if (env->proxy)
         facts->of[RLI_FACT_INFO] = facts->of[RLI_FACT_CONFIG] = facts->of[RLI_FACT_TIME] = 0;
 }

@@ -98,7 +98,7 @@ static const struct {
     struct {
         enum rli_fact fact;
         int64_t value;
-    } but[4];
+    } but[5];
     const char *findings;
 } cases[] = {
     {{{RLI_FACT_POLICY, 'v'}}, "1/3"},
@@ -143,6 +143,19 @@ static const struct {
     {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_SOURCES, 3}, {RLI_FACT_ANSWERED, 3}, {RLI_FACT_UNSERVED, 1}}, "31/3"},
     {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_TRUST_ALL, 1}}, "32/2"},
     {{{RLI_FACT_URL_KIND, RLI_URL_STANDALONE}, {RLI_FACT_TRUST_ALL, 1}}, ""},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER},
+      {RLI_FACT_SOURCES, 3},
+      {RLI_FACT_ANSWERED, 3},
+      {RLI_FACT_AUTO, 1},
+      {RLI_FACT_TAGGED_PREFIX, 1}},
+     "33/2"},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER},
+      {RLI_FACT_SOURCES, 3},
+      {RLI_FACT_ANSWERED, 3},
+      {RLI_FACT_AUTO, 0},
+      {RLI_FACT_TAGGED_PREFIX, 1}},
+     ""},
+    {{{RLI_FACT_URL_KIND, RLI_URL_STANDALONE}, {RLI_FACT_AUTO, 1}, {RLI_FACT_TAGGED_PREFIX, 1}}, ""},
     {{{RLI_FACT_CLOCK, 1001}}, "10/2"},
     {{{RLI_FACT_GAINED, 53}}, "11/2"},
     {{{RLI_FACT_COPY, 1}}, "12/3"},
@@ -174,7 +187,7 @@ static void each_finding_and_its_limit(void **state)
     assert_string_equal(found, "");
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         facts = fine();
-        for (int j = 0; j < 4; j++)
+        for (size_t j = 0; j < sizeof cases[i].but / sizeof *cases[i].but; j++)
             if (cases[i].but[j].fact || cases[i].but[j].value)
                 facts.of[cases[i].but[j].fact] = cases[i].but[j].value;
         findings_of(&facts, found, sizeof found);
