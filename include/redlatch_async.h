@@ -66,6 +66,10 @@ RL_API int rl_async_process(rl_async *async);
 RL_API RL_CHECK int rl_async_set_credentials(rl_async *async, const char *user, const char *password);
 RL_API RL_CHECK int rl_async_set_node_credentials(rl_async *async, size_t node, const char *user, const char *password);
 
+/* Takes new users and passwords from a URL list, the Sentinels' included: see rl_client_update_credentials. RL_E_CLOSED: the client is
+ * being freed. Since 0.4. */
+RL_API RL_CHECK int rl_async_update_credentials(rl_async *async, const char *urls, size_t *ret_changed);
+
 /* Reloads certificates and keys: see rl_client_reload_tls. Since 0.2. */
 RL_API RL_CHECK int rl_async_reload_tls(rl_async *async, const rl_tls *tls);
 

@@ -91,8 +91,8 @@ RL_API RL_CHECK int rl_client_set_node_credentials(rl_client *client, size_t nod
 
 /* Takes new users and passwords from a URL list, typically one that rl_urls_read has just read again. Each node gets those of the URL
  * with its address, as by rl_client_set_node_credentials. Nodes whose credentials are the same, or that the list does not name, are left
- * alone, and URLs of other servers are ignored: the set of nodes never changes. This is the only call that changes sentinel_username and
- * sentinel_password.
+ * alone, and URLs of other servers are ignored: the set of nodes never changes. Only this call and rl_async_update_credentials change
+ * sentinel_username and sentinel_password.
  *
  * *ret_changed: (may be NULL) how many nodes got new credentials.
  *

@@ -63,9 +63,8 @@ int rl_async_reload_tls(rl_async *async, const rl_tls *tls)
 }
 
 /* The caller holds the mutex. Returns how many nodes have changed, or RL_E_NO_MEMORY. */
-static int update(rl_client *client, const struct rli_url *urls, uint32_t count)
+static int update(struct rli_client *base, const struct rli_url *urls, uint32_t count)
 {
-    struct rli_client *base = &client->base;
     rli_instant now = rli_now();
     int changed = 0;
 
@@ -84,23 +83,35 @@ static int update(rl_client *client, const struct rli_url *urls, uint32_t count)
     return changed;
 }
 
-int rl_client_update_credentials(rl_client *client, const char *urls, size_t *ret_changed)
+static int update_credentials(struct rli_client *client, const char *urls, size_t *ret_changed)
 {
     struct rli_url parsed[RL_MAX_NODES];
     struct rli_fault fault;
     uint32_t count;
 
-    if (!client || !urls)
+    if (!urls)
         return RL_E_INVALID;
-    if (rli_guard_forked(client->base.env.guard))
+    if (rli_guard_forked(client->env.guard))
         return RL_E_FORKED;
     int rc = rli_urls_parse(urls, parsed, &count, &fault);
     if (rc)
         return rc;
-    struct rli_call call = rli_enter(&client->base);
+    struct rli_call call = rli_enter(client);
     int changed = update(client, parsed, count);
     rli_urls_free(parsed, count);
     if (changed >= 0 && ret_changed)
         *ret_changed = (size_t)changed;
     return rli_leave(&call, changed < 0 ? changed : RL_OK);
+}
+
+int rl_client_update_credentials(rl_client *client, const char *urls, size_t *ret_changed)
+{
+    return client ? update_credentials(&client->base, urls, ret_changed) : RL_E_INVALID;
+}
+
+int rl_async_update_credentials(rl_async *async, const char *urls, size_t *ret_changed)
+{
+    if (!async)
+        return RL_E_INVALID;
+    return async->base.env.closed ? RL_E_CLOSED : update_credentials(&async->base, urls, ret_changed);
 }
