@@ -12,6 +12,8 @@
 
 void rli_slot_map_clear(struct rli_slot_map *map)
 {
+    if (map->by_id)
+        memset(map->by_id, 0, 2 * sizeof *map->by_id * map->primary_room);
     map->primary_count = map->range_count = 0;
     map->list_digest = 0;
     map->self = NULL;
@@ -20,6 +22,7 @@ void rli_slot_map_clear(struct rli_slot_map *map)
 void rli_slot_map_free(struct rli_slot_map *map)
 {
     rli_free(map->primaries);
+    rli_free(map->by_id);
     rli_free(map->ranges);
     *map = (struct rli_slot_map){0};
 }
@@ -36,12 +39,30 @@ bool rli_same_primary(const struct rli_primary *a, const struct rli_primary *b)
     return a->epoch == b->epoch && same_address(a, b);
 }
 
+/* FNV-1a, with a final mix so that the sum of several digests depends on all their bits. */
+static uint64_t digest_of(const char *id)
+{
+    uint64_t digest = UINT64_C(0xcbf29ce484222325);
+
+    for (; *id; id++)
+        digest = (digest ^ (unsigned char)*id) * UINT64_C(0x100000001b3);
+    digest = (digest ^ digest >> 32) * UINT64_C(0x9e3779b97f4a7c15);
+    return digest ^ digest >> 32;
+}
+
+/* The primary's entry in the hash table, or the free one that it would get. The table must exist. */
+static uint16_t *entry_of(const struct rli_slot_map *map, const struct rli_primary *primary)
+{
+    uint32_t mask = 2 * map->primary_room - 1, at = (uint32_t)digest_of(primary->id) & mask;
+
+    while (map->by_id[at] && !rli_same_primary(&map->primaries[map->by_id[at] - 1], primary))
+        at = (at + 1) & mask;
+    return &map->by_id[at];
+}
+
 int rli_slot_map_find(const struct rli_slot_map *map, const struct rli_primary *primary)
 {
-    for (uint32_t i = 0; i < map->primary_count; i++)
-        if (rli_same_primary(&map->primaries[i], primary))
-            return (int)i;
-    return -1;
+    return map->primary_count ? *entry_of(map, primary) - 1 : -1;
 }
 
 const struct rli_slot_range *rli_slot_map_range(const struct rli_slot_map *map, uint32_t slot)
@@ -73,15 +94,26 @@ static void *make_room(void *array, uint32_t count, uint32_t *room, size_t item_
     return array;
 }
 
-/* FNV-1a, with a final mix so that the sum of several digests depends on all their bits. */
-static uint64_t digest_of(const char *id)
+/* Returns false if there is no memory for one more primary. */
+static bool make_room_for_primary(struct rli_slot_map *map)
 {
-    uint64_t digest = UINT64_C(0xcbf29ce484222325);
+    uint32_t room = map->primary_room;
 
-    for (; *id; id++)
-        digest = (digest ^ (unsigned char)*id) * UINT64_C(0x100000001b3);
-    digest = (digest ^ digest >> 32) * UINT64_C(0x9e3779b97f4a7c15);
-    return digest ^ digest >> 32;
+    if (map->primary_count < room)
+        return true;
+    struct rli_primary *primaries = make_room(map->primaries, map->primary_count, &room, sizeof *primaries);
+    if (!primaries)
+        return false;
+    map->primaries = primaries;
+    uint16_t *by_id = rli_calloc(2 * sizeof *by_id * room);
+    if (!by_id)
+        return false;
+    rli_free(map->by_id);
+    map->by_id = by_id;
+    map->primary_room = room;
+    for (uint32_t i = 0; i < map->primary_count; i++)
+        *entry_of(map, &primaries[i]) = (uint16_t)(i + 1);
+    return true;
 }
 
 enum rli_added rli_slot_map_add(struct rli_slot_map *map, uint32_t first, uint32_t last, const struct rli_primary *primary,
@@ -102,12 +134,11 @@ enum rli_added rli_slot_map_add(struct rli_slot_map *map, uint32_t first, uint32
         return RLI_ADD_NO_MEMORY;
     map->ranges = ranges;
     if (index < 0) {
-        struct rli_primary *primaries = make_room(map->primaries, map->primary_count, &map->primary_room, sizeof *primaries);
-        if (!primaries)
+        if (!make_room_for_primary(map))
             return RLI_ADD_NO_MEMORY;
-        map->primaries = primaries;
         index = (int)map->primary_count++;
-        primaries[index] = *primary;
+        map->primaries[index] = *primary;
+        *entry_of(map, primary) = (uint16_t)(index + 1);
         map->list_digest += digest_of(primary->id);
     }
     ranges[map->range_count++] = (struct rli_slot_range){(uint16_t)first, (uint16_t)last, (uint8_t)index, confirmed};

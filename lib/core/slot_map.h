@@ -27,6 +27,7 @@ struct rli_slot_range {
 /* A zeroed map is empty. A map keeps its memory when it is filled again. */
 struct rli_slot_map {
     struct rli_primary *primaries;
+    uint16_t *by_id;               /* a hash table with 2 * primary_room entries: 1 + an index into `primaries`, or 0 */
     struct rli_slot_range *ranges; /* ascending and disjoint; a slot outside them has no primary */
     uint32_t primary_count, range_count;
     uint32_t primary_room, range_room;

@@ -10,6 +10,7 @@
 #include "topology/discovery.h"
 
 #include "env/log.h"
+#include "topology/placeholder.h"
 
 #include <errno.h>
 #include <string.h>
@@ -22,7 +23,7 @@ struct rli_held_reply {
     rli_instant arrived;
     struct rli_answer answer;
     uint32_t value_count;
-    int64_t values[];
+    int64_t values[]; /* The answer's texts follow these. */
 };
 
 static const struct rli_sink primary_sink;
@@ -230,15 +231,31 @@ RLI_COLD static void discard_reply(struct rli_discovery *d, struct rli_request *
     engine_sink(d)->lost(request, &why, now);
 }
 
+/* Copies a text of the reply to *at, which is zeroed, and moves *at past its terminator. */
+static const char *keep_text(char **at, const char *text, size_t length)
+{
+    char *copy = *at;
+
+    if (!text)
+        return NULL;
+    memcpy(copy, text, length);
+    *at += length + 1;
+    return copy;
+}
+
 RLI_COLD static bool hold(struct rli_discovery *d, struct rli_request *request, const struct rli_answer *answer,
                           const int64_t *values, uint32_t value_count, rli_instant now)
 {
-    struct rli_held_reply *held = rli_calloc(sizeof *held + value_count * sizeof *values);
+    size_t texts_size = answer->text_len + 1 + answer->holder_len + 1 + answer->leader_len + 1;
+    struct rli_held_reply *held = rli_calloc(sizeof *held + value_count * sizeof *values + texts_size);
 
     if (!held)
         return false;
     *held = (struct rli_held_reply){.request = request, .arrived = now, .answer = *answer, .value_count = value_count};
-    held->answer.text = held->answer.holder = held->answer.leader = NULL; /* they point into the reply */
+    char *texts = (char *)(held->values + value_count);
+    held->answer.text = keep_text(&texts, answer->text, answer->text_len);
+    held->answer.holder = keep_text(&texts, answer->holder, answer->holder_len);
+    held->answer.leader = keep_text(&texts, answer->leader, answer->leader_len);
     if (value_count)
         memcpy(held->values, values, value_count * sizeof *values);
     *d->last_held = held;
@@ -579,6 +596,7 @@ static void update(struct rli_sources *sources, rli_instant now)
         d->unrouted->backoff = sources->tally.served ? 0 : retry_pause;
     if (news.majority)
         adopt(d, now);
+    rli_placeholders_spread(sources, d->shards, d->shard_count, now);
     canary_waits = write_canaries(d, now);
     release_held(d, news, now);
     if (news.majority || news.ended || d->retry_at <= now || d->retry_at == RLI_NEVER)
@@ -680,6 +698,7 @@ static void ready(void *owner, uint32_t voter, rli_instant now)
 
     for (uint32_t i = 0; i < d->shard_count; i++)
         watch_settling(d, d->shards[i]->node, now);
+    rli_placeholders_spread(&d->sources, d->shards, d->shard_count, now);
     engine_sink(d)->ready(servers_of(d)->owner, voter, now);
 }
 
@@ -770,10 +789,17 @@ bool rli_discovery_open(struct rli_voter *voter, const struct rli_discovery_rule
     d->sources.heard = update;
     d->last_held = &d->held;
     d->retry_at = d->settles_at = d->held_until = d->unrouted->expires = RLI_NEVER;
-    d->unrouted->state = RLI_NODE_UNROUTED;
+    rli_node_enter(d->unrouted, RLI_NODE_UNROUTED);
     d->unrouted->sink = &primary_sink;
     d->unrouted->owner = d;
     return true;
+}
+
+void rli_discovery_hurry(struct rli_voter *voter, rli_instant now)
+{
+    struct rli_discovery *d = voter->state;
+
+    rli_placeholders_leave(&d->sources, d->shards, d->shard_count, now);
 }
 
 void rli_discovery_close(struct rli_voter *voter, void (*drop)(struct rli_request *request))

@@ -7,19 +7,8 @@
 #ifndef RLI_DISCOVERY_H
 #define RLI_DISCOVERY_H
 
+#include "topology/shard.h"
 #include "topology/sources.h"
-
-enum { RLI_MAX_REFUSED_SLOTS = 4, RLI_CANARY_KEY = RL_MAX_PREFIX + sizeof RLI_CANARY_NAME + sizeof ":{4294967295}" };
-
-/* A primary in the slot map. Another epoch, or another server for the same slots, is another shard. */
-struct rli_shard {
-    struct rli_node *node;
-    struct rli_primary primary;
-    char canary[RLI_CANARY_KEY];             /* its key; "": no lock can lie on this shard */
-    uint16_t refused[RLI_MAX_REFUSED_SLOTS]; /* slots in which the server has refused the canary */
-    uint32_t refused_count;
-    bool stays; /* while a new map is adopted */
-};
 
 struct rli_discovery_rules {
     struct rli_poll_rules poll;
@@ -57,6 +46,7 @@ struct rli_discovery {
 
 bool rli_discovery_open(struct rli_voter *voter, const struct rli_discovery_rules *rules);
 
+void rli_discovery_hurry(struct rli_voter *voter, rli_instant now);
 void rli_discovery_close(struct rli_voter *voter, void (*drop)(struct rli_request *request));
 struct rli_node *rli_discovery_route(const struct rli_voter *voter, const char *key, size_t key_len);
 void rli_discovery_refresh(struct rli_voter *voter, bool suspect, rli_instant now);
@@ -69,6 +59,6 @@ const char *rli_discovery_shard_key(const struct rli_voter *voter, uint32_t shar
 #define RLI_DISCOVERY_METHODS                                                                                                      \
     .close = rli_discovery_close, .route = rli_discovery_route, .refresh = rli_discovery_refresh,                                  \
     .holds_back = rli_discovery_holds_back, .tick = rli_discovery_tick, .shard_key = rli_discovery_shard_key,                      \
-    .survey = rli_discovery_survey
+    .survey = rli_discovery_survey, .hurry = rli_discovery_hurry
 
 #endif

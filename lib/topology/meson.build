@@ -2,6 +2,7 @@
 redlatch_sources += files(
   'cluster.c',
   'discovery.c',
+  'placeholder.c',
   'sentinel.c',
   'servers.c',
   'sources.c',

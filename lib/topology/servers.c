@@ -221,6 +221,14 @@ struct rli_node *rli_servers_add_at(struct rli_voter *voter, const struct rli_en
     return node;
 }
 
+bool rli_servers_are_full(const struct rli_servers *servers)
+{
+    for (uint32_t i = 0; i < servers->count; i++)
+        if (servers->nodes[i]->role == RLI_ROLE_RETIRED)
+            return false;
+    return servers->count == RLI_MAX_CONNECTIONS;
+}
+
 const char *rli_servers_address(const struct rli_servers *servers, uint32_t serial)
 {
     for (uint32_t i = 0; serial && i < servers->count; i++)

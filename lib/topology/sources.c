@@ -8,13 +8,14 @@
 #include "os/sock_scope.h"
 #include "proto/answer.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 static const rli_span poll_spacing = 50 * RLI_MS;
-enum { MAX_SOURCES = RLI_MAX_PRIMARIES + RLI_MAX_URL_HOSTS };
+enum { MAX_SOURCES = RLI_MAX_PRIMARIES + RLI_MAX_URL_HOSTS, ALWAYS_COUNTED = RLI_MAX_URL_HOSTS };
 _Static_assert((int)MAX_SOURCES <= (int)RLI_MAX_ANSWERS, "every source can be tallied");
 
 static const struct rli_sink source_sink;
@@ -25,6 +26,15 @@ static rli_span node_timeout(const struct rli_sources *sources)
 }
 
 /* ---- The list of sources --------------------------------------------------------------------- */
+
+static struct rli_source **bucket_of(struct rli_sources *sources, const char *host, uint16_t port)
+{
+    uint32_t hash = port;
+
+    for (; *host; host++)
+        hash = hash * 31 + (uint32_t)tolower((unsigned char)*host);
+    return &sources->by_address[hash % RLI_SOURCE_BUCKETS];
+}
 
 /* `announced` is NULL for a host of the URL. Returns NULL if there is no memory or room. */
 static struct rli_source *add(struct rli_sources *sources, const char *host, uint16_t port, const struct rli_primary *announced)
@@ -50,6 +60,9 @@ static struct rli_source *add(struct rli_sources *sources, const char *host, uin
     while (*link)
         link = &(*link)->next;
     *link = source;
+    link = bucket_of(sources, source->node->url->host, port);
+    source->next_in_bucket = *link;
+    *link = source;
     sources->count++;
     return source;
 }
@@ -58,6 +71,24 @@ static void free_source(struct rli_source *source)
 {
     rli_slot_map_free(&source->answer);
     rli_free(source);
+}
+
+static struct rli_source *find(struct rli_sources *sources, const struct rli_primary *primary)
+{
+    struct rli_source *source = *bucket_of(sources, primary->host, primary->port);
+
+    while (source && (source->node->url->port != primary->port || strcasecmp(source->node->url->host, primary->host) != 0))
+        source = source->next_in_bucket;
+    return source;
+}
+
+static void remove_from_bucket(struct rli_sources *sources, const struct rli_source *source)
+{
+    struct rli_source **link = bucket_of(sources, source->node->url->host, source->node->url->port);
+
+    while (*link != source)
+        link = &(*link)->next_in_bucket;
+    *link = source->next_in_bucket;
 }
 
 /* Closes the connections to announced sources that the last poll did not need. */
@@ -69,6 +100,7 @@ static void drop_unnamed(struct rli_sources *sources, rli_instant now)
             continue;
         }
         *link = source->next;
+        remove_from_bucket(sources, source);
         sources->count--;
         rli_node_retire(source->node, now);
         free_source(source);
@@ -97,6 +129,7 @@ void rli_sources_free(struct rli_sources *sources)
         sources->first = source->next;
         unqueue(source->node, &source->request);
         unqueue(source->node, &source->id_request);
+        unqueue(source->node, &source->aside);
         free_source(source);
     }
     rli_slot_map_free(&sources->majority);
@@ -167,6 +200,8 @@ static void note_failure(struct rli_sources *sources, struct rli_source *source,
     int length;
 
     source->done_in = sources->poll;
+    if (why->denied)
+        source->denied_in = sources->poll;
     if (failure->denied || (failure->outcome == RL_NODE_ERROR && why->outcome != RL_NODE_ERROR))
         return;
     rli_url_endpoint(source->node->url, endpoint);
@@ -197,10 +232,8 @@ static void ask_primaries(struct rli_sources *sources, const struct rli_slot_map
 {
     for (uint32_t i = 0; i < map->primary_count; i++) {
         const struct rli_primary *primary = &map->primaries[i];
-        struct rli_source *source = sources->first;
+        struct rli_source *source = find(sources, primary);
 
-        while (source && (source->node->url->port != primary->port || strcasecmp(source->node->url->host, primary->host) != 0))
-            source = source->next;
         if (!source && primary->port)
             source = add(sources, primary->host, primary->port, primary);
         if (!source)
@@ -235,6 +268,7 @@ static void start(struct rli_sources *sources, rli_instant now)
     sources->started = now;
     sources->running = true;
     sources->wanted = sources->untallied = sources->seeded = false;
+    sources->tallied = 0;
     sources->tally = (struct rli_tally){0};
     sources->failure = (struct rli_failure){0};
     if (sources->rules->asks_primaries)
@@ -285,6 +319,24 @@ void rli_sources_want(struct rli_sources *sources, rli_instant now)
     rli_sources_tick(sources, now);
 }
 
+static void ignore_reply(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply, rli_instant now)
+{
+    (void)node, (void)request, (void)reply, (void)now;
+}
+
+bool rli_sources_send(struct rli_sources *sources, const struct rli_primary *primary, const struct rli_command *command,
+                      rli_instant now)
+{
+    struct rli_source *source = find(sources, primary);
+
+    if (!source || source->node->state != RLI_NODE_READY || source->aside.state != RLI_REQUEST_IDLE ||
+        !rli_node_write(source->node, command))
+        return false;
+    source->aside.on_reply = ignore_reply;
+    rli_node_owed(source->node, &source->aside, now);
+    return true;
+}
+
 /* ---- Counting -------------------------------------------------------------------------------- */
 
 /* Counts the answers so far into sources->scratch. False: out of memory. */
@@ -297,6 +349,24 @@ static bool count_answers(struct rli_sources *sources, struct rli_tally *ret)
         if (source->answered_in == sources->poll)
             answers[count++] = &source->answer;
     return rli_slot_map_tally(&sources->scratch, answers, count, sentinels, ret);
+}
+
+/* A count reads all answers, so one for each answer would be cubic in the number of shards. In a large cluster the first count
+ * waits for a possible majority, and each further one until the answers beyond that have doubled. */
+static bool is_count_due(struct rli_sources *sources)
+{
+    uint32_t answers = 0, half = 0;
+
+    for (const struct rli_source *source = sources->first; source; source = source->next) {
+        if (source->answered_in != sources->poll)
+            continue;
+        answers++;
+        half = (uint32_t)rli_max(half, source->answer.primary_count / 2);
+    }
+    if (answers > ALWAYS_COUNTED && (answers <= half || answers + half < 2 * sources->tallied))
+        return false;
+    sources->tallied = answers;
+    return true;
 }
 
 /* Returns true if the answers so far have a majority for any slot. */
@@ -324,7 +394,8 @@ struct rli_poll_news rli_sources_advance(struct rli_sources *sources, bool for_c
     const uint32_t *decided = for_canary ? &sources->tally.confirmed : &sources->tally.served;
     bool late = now >= ends_at(sources);
 
-    if (sources->untallied && *decided < RLI_SLOTS)
+    if (sources->untallied && *decided < RLI_SLOTS &&
+        (is_count_due(sources) || (late && sources->running) || !awaits_answer(sources)))
         news.majority = tally(sources, late || !awaits_answer(sources));
     if (!sources->running)
         return news;
@@ -368,25 +439,45 @@ bool rli_sources_survey(struct rli_sources *sources, rli_instant since, struct r
     return !sources->running && !awaits_answer(sources);
 }
 
+/* Do the refusals alone rule out a majority? Otherwise the poll has failed because of an outage, which may pass. While a cluster's
+ * primaries are not known, most of its seeds must refuse. */
+static bool is_denied(const struct rli_sources *sources, uint32_t all, bool knows_sources)
+{
+    uint32_t refusals = 0;
+
+    for (const struct rli_source *source = sources->first; source; source = source->next) {
+        bool counts = knows_sources && sources->rules->asks_primaries ? source->announced : source->listed;
+        refusals += counts && source->denied_in == sources->poll;
+    }
+    return knows_sources ? 2 * refusals >= all : 2 * refusals > all;
+}
+
 void rli_sources_explain(const struct rli_sources *sources, struct rli_failure *ret)
 {
     const struct rli_failure *failure = &sources->failure;
     uint32_t answered = sources->tally.voters, all = sources->tally.sources;
-    char words[2 * sizeof ret->words];
+    char limit[64] = "", words[sizeof limit + 2 * sizeof ret->words];
     int length;
 
     if (sources->running && sources->previous.outcome) { /* this poll has not had its time yet */
         *ret = sources->previous;
         return;
     }
+    if (!all && sources->known->primary_count > 1)
+        all = sources->known->primary_count;
+    bool knows_sources = all || !sources->rules->asks_primaries;
     if (!all)
-        all = sources->known->primary_count > 1 ? sources->known->primary_count : sources->voter->url->host_count;
-    length = snprintf(words, sizeof words, "%u of %u %s answered%s%s%.*s", answered, all, sources->rules->noun,
+        all = sources->voter->url->host_count;
+    bool denied = is_denied(sources, all, knows_sources);
+
+    if (rli_servers_are_full(sources->voter->servers))
+        snprintf(limit, sizeof limit, "the client is at its limit of %d connections; ", RLI_MAX_CONNECTIONS);
+    length = snprintf(words, sizeof words, "%s%u of %u %s answered%s%s%.*s", limit, answered, all, sources->rules->noun,
                       2 * answered > all ? ", but no majority names a reachable primary" : "", failure->words_len ? "; " : "",
                       (int)failure->words_len, failure->words);
-    rli_failure_note(ret, failure->denied ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, failure->outcome ? failure->sys_errno : ETIMEDOUT,
-                     words, (size_t)length);
-    ret->denied = failure->denied;
+    rli_failure_note(ret, denied ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, failure->outcome ? failure->sys_errno : ETIMEDOUT, words,
+                     (size_t)length);
+    ret->denied = denied;
 }
 
 /* ---- The sink of a source's node ------------------------------------------------------------- */

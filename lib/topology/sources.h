@@ -19,6 +19,7 @@ struct rli_poll_rules {
 
 struct rli_source {
     struct rli_source *next;
+    struct rli_source *next_in_bucket;
     struct rli_node *node;
     bool listed;          /* in the URL */
     bool announced;       /* an answer has given its address for a primary */
@@ -26,6 +27,7 @@ struct rli_source {
     uint64_t sent_in;     /* the poll during which its request was written */
     uint64_t answered_in; /* the poll for which `answer` counts */
     uint64_t done_in;     /* the last poll in which it answered or failed */
+    uint64_t denied_in;   /* the last poll in which it refused our credentials or the command */
     rli_instant asked;
     rli_span latency; /* of its last answer, connecting included; 0 after a failure */
     struct rli_request request;
@@ -36,7 +38,11 @@ struct rli_source {
     struct rli_request id_request;
     char id[RLI_NODE_ID + 1]; /* "" = not known */
     bool id_refused;
+
+    struct rli_request aside; /* see rli_sources_send */
 };
+
+enum { RLI_SOURCE_BUCKETS = 64 };
 
 struct rli_sources {
     struct rli_voter *voter;
@@ -44,15 +50,17 @@ struct rli_sources {
     const struct rli_slot_map *known;                            /* the primaries that every poll asks */
     void (*heard)(struct rli_sources *sources, rli_instant now); /* a source has answered or failed */
     struct rli_source *first;
+    struct rli_source *by_address[RLI_SOURCE_BUCKETS]; /* a hash table, since each answer names every primary */
     uint32_t count;
 
     /* The current poll, or the last one. Late answers count for it until the next one starts. */
     uint64_t poll; /* its number, from 1 */
     rli_instant started;
     bool running;
-    bool wanted;    /* another one is to follow */
-    bool untallied; /* there are new answers */
-    bool seeded;    /* the URL's hosts were asked */
+    bool wanted;      /* another one is to follow */
+    bool untallied;   /* there are new answers */
+    bool seeded;      /* the URL's hosts were asked */
+    uint32_t tallied; /* the number of answers at the last count */
     struct rli_tally tally;
     struct rli_failure failure; /* of one source that did not answer; outcome 0: none */
 
@@ -84,6 +92,11 @@ struct rli_poll_news rli_sources_advance(struct rli_sources *sources, bool for_c
 
 /* Does an answer to the last poll give this very address for the primary? */
 bool rli_sources_announce(const struct rli_sources *sources, const struct rli_primary *primary);
+
+/* Sends a command to a cluster's primary over the connection that polls it, and ignores the reply. Returns false if that
+ * connection is not ready, or has not answered the last such command. */
+bool rli_sources_send(struct rli_sources *sources, const struct rli_primary *primary, const struct rli_command *command,
+                      rli_instant now);
 
 /* See rli_topology.survey. */
 bool rli_sources_survey(struct rli_sources *sources, rli_instant since, struct rli_survey *ret);

@@ -80,10 +80,14 @@ static void commands_polls_and_connections(bool cluster)
     cycle(client, "{b}x", LONG);
 
     int64_t elsewhere = cluster ? lock_commands(d->members[1].server) + lock_commands(d->members[2].server) : 0;
-    ts_equal(commands_of_cycles(client, first_primary(d), CYCLES), commands_of_cycles(plain, standalone, CYCLES));
-    ts_equal(cluster ? lock_commands(d->members[1].server) + lock_commands(d->members[2].server) : 0, elsewhere);
-
     int64_t start = ts_mono_ms();
+    ts_equal(commands_of_cycles(client, first_primary(d), CYCLES), commands_of_cycles(plain, standalone, CYCLES));
+    if (cluster) { /* Each poll may bring the other shards a placeholder (T13), and nothing else does. */
+        int64_t added = lock_commands(d->members[1].server) + lock_commands(d->members[2].server) - elsewhere;
+        ts_between(added, 0, 2 * ((ts_mono_ms() - start) / POLL_PERIOD_MS + 2));
+    }
+
+    start = ts_mono_ms();
     for (int i = 0; i < 3; i++) {
         polls[i] = polls_at(&sources, i);
     }

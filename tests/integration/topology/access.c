@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+/* access.c - sources and shards that refuse the client's credentials or commands, and credentials that change. */
+#include "common.h"
+
+static ts_server *source_at(const ts_deployment *d, int i)
+{
+    return d->cluster ? d->members[i].server : ts_sentinel_at(d, i);
+}
+
+static void deny_polls(const ts_deployment *d, int source)
+{
+    ts_server *server = source_at(d, source);
+    ts_equal(strcmp(ts_command(server, "ACL SETUSER default -%s", d->cluster ? "cluster" : "sentinel"), "OK"), 0);
+}
+
+/* RL_E_AUTH ends waits and elections, so it is given only if the refusals alone rule out a majority. */
+static void one_source_refuses_and_one_is_silent(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_report *report = new_report();
+    if (!cluster && strcmp(ts_command(source_at(d, 0), "ACL WHOAMI"), "default") != 0) {
+        puts("this Sentinel has no users");
+        return;
+    }
+    vouch_for(d->url, NULL);
+    rl_client *client = strict_client(d->url, 500);
+    deny_polls(d, 1);
+    cycle(client, "{b}x", LONG);
+    ts_server_pause(source_at(d, 2));
+    ts_sleep_ms(1000); /* until the last poll is too old */
+    ts_equal(refused(client, "{b}x", LONG, 0, report), RL_E_NO_QUORUM);
+    ts_check(strstr(said(report, 0).text, "NOPERM") != NULL, "the report says: %s", said(report, 0).text);
+    ts_equal(refused(client, "{b}x", LONG, 1200, NULL), RL_E_NO_QUORUM);
+    ts_server_resume(source_at(d, 2));
+    cycle(client, "{b}x", LONG);
+
+    deny_polls(d, 2);
+    ts_sleep_ms(1000);
+    ts_equal(refused(client, "{b}x", LONG, PATIENCE_MS, NULL), RL_E_AUTH);
+    rl_report_free(report);
+    rl_client_free(client);
+}
+
+static void new_user_may_read_the_canary(bool cluster)
+{
+    static const char *const denials[] = {"-time", "-info"};
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    vouch_for(d->url, NULL);
+    for (int denial = 0; denial < (cluster ? 2 : 1); denial++) {
+        for (int i = 0; i < (cluster ? 3 : 1); i++) {
+            ts_command(d->members[i].server, "ACL SETUSER weak on >pw ~* +@all %s", denials[denial]);
+            ts_command(d->members[i].server, "ACL SETUSER good on >pw ~* +@all");
+        }
+        rl_client *client = strict_client(d->url, SOON);
+        ts_equal(rl_client_set_credentials(client, "weak", "pw"), RL_OK);
+        ts_equal(refused(client, "{b}x", LONG, 0, NULL), RL_E_AUTH);
+        ts_equal(rl_client_set_credentials(client, "good", "pw"), RL_OK);
+        ts_equal(rl_release(taken(client, "{b}x", LONG)), RL_OK);
+        rl_client_free(client);
+    }
+}
+
+static void async_client_changes_the_sentinel_password(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinel_password = "right"});
+    rl_options options = strict_options(SOON);
+    struct session session;
+    char wrong[sizeof d->url];
+    rl_lock *lock = NULL;
+    size_t changed = 0;
+    vouch_for(d->url, NULL);
+    memcpy(wrong, d->url, sizeof wrong);
+    *strstr(wrong, "right") = 'm';
+    session_begin(&session, true);
+    ts_equal(session_new(&session, wrong, &options), RL_OK);
+    ts_equal(session_acquire(&session, "x", LONG, 0, &lock), RL_E_AUTH);
+
+    ts_equal(rl_async_update_credentials(session.loop.async, d->url, &changed), RL_OK);
+    ts_equal(changed, 1);
+    ts_equal(session_acquire(&session, "x", LONG, 0, &lock), RL_OK);
+    ts_equal(session_release(&session, lock), RL_OK);
+    ts_equal(rl_async_update_credentials(session.loop.async, d->url, &changed), RL_OK);
+    ts_equal(changed, 0);
+    ts_equal(rl_async_update_credentials(session.loop.async, "nonsense", NULL), RL_E_INVALID);
+    ts_equal(rl_async_update_credentials(session.loop.async, NULL, NULL), RL_E_INVALID);
+    ts_equal(rl_async_update_credentials(NULL, d->url, NULL), RL_E_INVALID);
+    session_end(&session);
+}
+
+const struct topology_case access_cases[] = {
+    CASE(one_source_refuses_and_one_is_silent, SENTINEL | QUICK),
+    CASE(one_source_refuses_and_one_is_silent, CLUSTER),
+    CASE(new_user_may_read_the_canary, SENTINEL | QUICK),
+    CASE(new_user_may_read_the_canary, CLUSTER),
+    CASE(async_client_changes_the_sentinel_password, SENTINEL | QUICK),
+    {0},
+};
