@@ -6,7 +6,7 @@
 #ifndef RLI_ENGINE_H
 #define RLI_ENGINE_H
 
-#include "engine/run.h"
+#include "engine/acquire_op.h"
 #include "os/hot.h"
 
 /* urls: of the nodes; they and the env outlive the engine. False: out of memory; rli_engine_free all the same. */

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 redlatch_sources += files(
+  'acquire_op.c',
   'check_op.c',
   'crowd.c',
   'debts.c',

@@ -24,10 +24,14 @@ struct rli_op_class {
     enum rli_op_type type;
     bool persists;                                     /* its requests are still sent after it has failed */
     void (*start)(struct rli_op *op, rli_instant now); /* before the first step */
-    /* Steps the machine. It may complete the input first, and adjust the actions. */
+    /* Steps the machine. It may complete the input first, and adjust the actions. It carries out those before `send`, and leaves in
+     * out->clean the nodes that could not be asked. */
     void (*step)(struct rli_op *op, rli_instant now, struct rli_input *in, struct rli_actions *out);
     /* The request of these actions was put to `nodes`. */
     void (*sent)(const struct rli_op *op, const struct rli_actions *a, uint32_t nodes, rli_instant now);
+    void (*waits)(struct rli_op *op, rli_instant now); /* after each step but the last */
+    /* A node has answered the round `cleaning`. The machine gets the answer next. */
+    void (*cleaned)(struct rli_op *op, uint32_t node, struct rli_answer *answer);
     void (*finish)(struct rli_op *op, int status, rli_instant now);   /* before `done` is called */
     int (*hand_over)(struct rli_op *op, int status, rli_instant now); /* returns the status that the caller gets */
 };

@@ -32,8 +32,8 @@ RLI_COLD void rli_queue_note_stale(const struct rli_op *op, uint32_t nodes, rli_
 /* Is it a request for a place about several names? Its answer names none of them, so the report keeps what was said about all. */
 bool rli_queue_asks_aside(const struct rli_op *op, enum rli_kind kind);
 
-/* A new place is asked for on that node; false: out of memory. */
-RLI_COLD bool rli_queue_enter(struct rli_op *op, uint32_t node, rli_instant now);
+/* A new place is asked for on the node that the machine has chosen; false: out of memory. */
+RLI_COLD bool rli_queue_enter(struct rli_op *op, rli_instant now);
 
 /* Do others of this client wait for the lock, and stand before it? Then it stands in line with them. */
 RLI_COLD bool rli_queue_is_behind(const struct rli_op *op);

@@ -8,7 +8,6 @@
 
 /* An operation on the lock, of which it takes a reference; NULL if out of memory. Set with_text, done and owner; then start it.
  * A release ends the lock, with or without memory for the operation. */
-struct rli_op *rli_op_new_acquire(struct rli_engine *engine, rl_lock *lock, const rl_request *request);
 struct rli_op *rli_op_new_extend(struct rli_engine *engine, rl_lock *lock, rli_span ttl);
 struct rli_op *rli_op_new_release(struct rli_engine *engine, rl_lock *lock, bool no_wait);
 
@@ -52,6 +51,9 @@ void rli_op_free(struct rli_op *op);                    /* after it has finished
 /* The result at the moment it is handed over: a success is one only if enough of the lease is still left (S1.4). If `unwanted`, it is
  * RL_CANCELED whatever had been decided. An acquired lock that is not handed over is taken back. */
 int rli_op_hand_over(struct rli_op *op, bool unwanted, rli_instant now);
+
+/* A success is one only if enough of the lease is left when the caller gets it (S1.4). */
+bool rli_op_has_enough_lease(const struct rli_op *op, rli_instant now);
 
 /* A call that ended before there was an operation: it is counted all the same. request: of an acquisition, else NULL. Returns its status. */
 RLI_COLD int rli_op_not_begun(struct rli_engine *engine, enum rli_op_type type, const rl_request *request, int status);

@@ -9,6 +9,13 @@
 void rli_op_step(struct rli_op *op, struct rli_input *in, rli_instant now);
 void rli_op_finish(struct rli_op *op, int status, rli_instant now);
 
+/* The operation moves on from a round; `abandon`: what was not sent of it is not to be. */
+void rli_op_leave_round(struct rli_op *op, struct rli_round **slot, bool abandon);
+
+/* Puts the release to the nodes; those that do not take it are owed it. Returns them. */
+uint32_t rli_op_put_release(struct rli_engine *engine, struct rli_round *round, uint32_t nodes, rli_instant deadline,
+                            rli_instant now);
+
 /* Notes what a node said for the report, with its words if there is one. */
 void rli_op_note(struct rli_op *op, uint32_t node, const struct rli_answer *answer);
 /* The same for a failure in the fencing round. A grant counts even if that server's record of the fence node could not be reached. */

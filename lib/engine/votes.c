@@ -49,24 +49,6 @@ static void late_vote(struct rli_round *round, uint32_t node, const struct rli_a
         rli_keep_top_up(keep, slot, rli_bit(node), slot->ttl, now);
 }
 
-/* Two URLs that lead to one server: it refused our lock, and then deleted it; or it granted it, and has not got it any more. */
-static bool is_twin(const struct rli_op *op, uint32_t node, int outcome)
-{
-    int vote = op->machine.acquire.state == RLI_ACQUIRE_CLEANING ? op->results[node].outcome : RL_NODE_NOT_ASKED;
-    return (vote == RL_NODE_HELD_BY_OTHER && outcome == RL_NODE_YES) ||
-           ((vote == RL_NODE_YES || vote == RL_NODE_PENDING) && outcome == RL_NODE_ABSENT && op->machine.acquire.twins);
-}
-
-RLI_COLD static void note_twin(struct rli_op *op, uint32_t node)
-{
-    static const char words[] = "the same server as another of these URLs";
-    struct rli_answer answer = rli_answer_lost(RL_NODE_ERROR, 0);
-
-    answer.text = words;
-    answer.text_len = sizeof words - 1;
-    rli_op_note(op, node, &answer);
-}
-
 /* An operation waits for it. */
 static void op_vote(struct rli_op *op, const struct rli_round *round, uint32_t node, struct rli_answer *answer, rli_instant now)
 {
@@ -79,14 +61,7 @@ static void op_vote(struct rli_op *op, const struct rli_round *round, uint32_t n
             rli_op_note_fencing(op, node, answer);
         rli_op_step(op, &(struct rli_input){.event = RLI_FENCED, .node = node, .answer = answer}, now);
     } else {
-        if (answer->outcome == RL_NODE_HELD_BY_OTHER && answer->text) /* WRONGTYPE: no lock sits there, and none ever will (A13) */
-            answer->outcome = RL_NODE_ERROR;
-        /* In the report it stands for that attempt, not for one that was begun since. Who holds the lock only a script can tell. */
-        if ((answer->outcome == RL_NODE_ERROR || (answer->holder && op->results[node].outcome == RL_NODE_HELD_BY_OTHER)) &&
-            op->machine.acquire.state == RLI_ACQUIRE_CLEANING)
-            rli_op_note(op, node, answer);
-        if (rli_round_kind(round, node) == RLI_RELEASE && is_twin(op, node, answer->outcome))
-            note_twin(op, node);
+        op->cls->cleaned(op, node, answer);
         rli_op_step(op, &(struct rli_input){.event = RLI_CLEANED, .node = node, .answer = answer}, now);
     }
 }

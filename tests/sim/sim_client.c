@@ -992,7 +992,7 @@ static void acquire(struct slot *slot)
         violated("an acquisition was refused");
     else
         wait_begins(number(slot), slot->names, slot->mode, request.wait_ms,
-                    ((const struct rli_op *)slot->op)->machine.acquire.place.hot);
+                    ((const struct rli_op *)slot->op)->machine.acquire.waiter.settings.contended);
     if (nature.calm)
         return;
     if (request.wait_ms == RL_FOREVER) /* to cancel it */

@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: MIT */
+/* acquire_op.c - carries out what the machine of an acquisition decides: new tokens, the cleanup of failed attempts, the order
+ * among this client's waiters, and the result for the caller. step.c sends its requests, and queue.c keeps its queue entry. */
+#include "engine/acquire_op.h"
+
+#include "engine/queue.h"
+#include "os/probe.h"
+#include "proto/answer.h"
+
+/* ---- Before and after each step -------------------------------------------------------------- */
+
+/* A lock that nobody else wants is won without a look at who could keep a queue. */
+static bool may_need_a_queue(const struct rli_op *op, const struct rli_input *in)
+{
+    const struct rli_lock_waiter *w = &op->machine.acquire.waiter;
+    bool first = in->event == RLI_START && !w->settings.contended;
+    bool granted = in->event == RLI_VOTE && in->answer->outcome == RL_NODE_YES;
+
+    return w->settings.enabled && !first && !granted;
+}
+
+static void count_attempt(struct rli_op *op, rli_instant now)
+{
+    rl_log_record *record = rli_note(op->lock, RL_LOG_ATTEMPT, now);
+
+    op->engine->env->counts.attempts++;
+    op->attempts++;
+    if (op->attempted)
+        op->attempted(op);
+    if (record)
+        record->attempt = op->attempts;
+}
+
+RLI_COLD static void note_dispute(struct rli_op *op)
+{
+    uint32_t node = op->engine->env->fence_node;
+
+    if (op->with_text && !op->results[node].text)
+        rli_result_say(&op->results[node], RLI_DESIGNATION_DISPUTE, op->engine->voters[node].url);
+}
+
+/* Takes the operation out of this client's line for the lock, and lets the next waiter make the queue entry. After a failure that
+ * no holder caused, all waiters try by themselves. The loop also serves those that leave the line meanwhile. */
+RLI_COLD static void leave_line(struct rli_op *op, int status, rli_instant now)
+{
+    struct rli_crowds *crowds = &op->engine->crowds;
+    bool alone;
+
+    rli_crowd_leave(crowds, &op->line, status != RL_OK && status != RL_BUSY && status != RL_CANCELED && status != RLI_UNDECIDED);
+    if (crowds->calling)
+        return;
+    crowds->calling = true;
+    while ((op = rli_op_in_line(rli_crowd_call(crowds, &alone))))
+        rli_op_step(op, &(struct rli_input){.event = RLI_CALLED, .alone = alone}, now);
+    crowds->calling = false;
+}
+
+/* Withdraws what the failed attempt never sent, and releases the rest. With `keep`, the key on the queue's server becomes our
+ * reservation again. Returns the servers that could not be asked. */
+RLI_COLD static uint32_t release_attempt(struct rli_op *op, uint32_t mask, bool keep, rli_instant now)
+{
+    struct rli_engine *engine = op->engine;
+
+    if (op->round)
+        rli_round_withdraw(op->round);
+    mask &= op->lock->touched | op->machine.acquire.attempt.ballot.other;
+    rli_op_leave_round(op, &op->round, true);
+    rli_op_leave_round(op, &op->fencing, true);
+    rli_op_leave_round(op, &op->cleaning, false);
+    struct rli_round *round = mask ? rli_round_new(&engine->rounds, op->lock, RLI_RELEASE, op->lock->ttl) : NULL;
+
+    if (!round) {
+        if (mask)
+            rli_op_owe_release(engine, op->lock, now);
+        return mask;
+    }
+    if (keep)
+        rli_queue_vouch(op, round, false);
+    round->op = op;
+    op->cleaning = round;
+    return rli_op_put_release(engine, round, mask, rli_add(now, engine->env->terms.node_timeout), now);
+}
+
+/* Requests under way may still need the last token, so the next attempt then gets a lock of its own (S3.6). */
+static bool draw_token(struct rli_op *op)
+{
+    if (op->lock->refs > 1) {
+        rl_lock *again = rli_lock_again(op->lock);
+        if (!again)
+            return false;
+        rli_lock_unref(op->lock);
+        op->lock = again;
+        op->machine.acquire.attempt.e = again->e;
+    }
+    return rli_lock_fresh_token(op->lock);
+}
+
+/* Carries out the actions that come before the next request. */
+static void prepare_request(struct rli_op *op, struct rli_actions *a, rli_instant now)
+{
+    if ((a->fresh_token || a->fresh_place) && !a->continues)
+        count_attempt(op, now);
+    op->engine->env->counts.split_votes += a->split;
+    if (a->disputed)
+        note_dispute(op);
+    if (a->finished && op->line.crowd) /* The next waiter may be older than other clients', whose turn comes when we leave. */
+        leave_line(op, a->status, now);
+    if (a->leave)
+        rli_queue_leave(op, now);
+    if (a->clean)
+        a->clean = release_attempt(op, a->clean, a->keep, now);
+    if (a->fresh_token && !draw_token(op)) {
+        rli_queue_leave(op, now); /* Its reservation would keep others out. */
+        *a = (struct rli_actions){.finished = true, .status = RL_E_NO_MEMORY};
+    }
+    if (a->permit)
+        rli_lock_type(op->lock)->set_permit(rli_lock_token(op->lock), a->permit - 1U);
+    if (a->line_up)
+        rli_queue_line_up(op);
+}
+
+RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_input *in, struct rli_actions *out)
+{
+    if (may_need_a_queue(op, in)) {
+        in->queueable = rli_queue_keepers(op, now);
+        in->mute = rli_queue_mute_nodes(op->engine);
+        in->behind = rli_queue_is_behind(op);
+    }
+    rli_acquire_step(&op->machine.acquire, now, in, out);
+    out->keep_results = op->machine.acquire.verdict != RLI_UNDECIDED;
+    if (out->unqueued)
+        rli_queue_note_pollers(op, now);
+    if (out->stale)
+        rli_queue_note_stale(op, out->stale, now);
+    prepare_request(op, out, now);
+}
+
+/* The caller hears of every change of the verdict, and otherwise at most once a second. */
+RLI_COLD static void report_waiting(struct rli_op *op, rli_instant now)
+{
+    const struct rli_acquire *m = &op->machine.acquire;
+    bool waits = m->state == RLI_ACQUIRE_SLEEPING || m->state == RLI_ACQUIRE_QUEUED || m->state == RLI_ACQUIRE_LINED_UP;
+
+    if (!waits || (m->verdict == op->news.status && now < op->news.again_at))
+        return;
+    op->news.status = m->verdict;
+    op->news.again_at = rli_add(now, 1000 * RLI_MS);
+    op->news.tell(op);
+}
+
+RLI_HOT static void acquire_waits(struct rli_op *op, rli_instant now)
+{
+    const struct rli_acquire *m = &op->machine.acquire;
+
+    if (op->line.crowd && !op->line.before && m->waiter.state == RLI_WAITER_NO_ENTRY)
+        leave_line(op, m->verdict, now);
+    if (op->news.tell)
+        report_waiting(op, now);
+}
+
+/* ---- Replies to the cleanup ------------------------------------------------------------------ */
+
+/* A server that two URLs lead to has refused our lock and then deleted it, or has granted it and no longer has it. */
+static bool is_duplicate(const struct rli_op *op, uint32_t node, int outcome)
+{
+    int vote = op->results[node].outcome;
+
+    return (vote == RL_NODE_HELD_BY_OTHER && outcome == RL_NODE_YES) ||
+           ((vote == RL_NODE_YES || vote == RL_NODE_PENDING) && outcome == RL_NODE_ABSENT && op->machine.acquire.duplicates.found);
+}
+
+static void note_duplicate(struct rli_op *op, uint32_t node)
+{
+    static const char words[] = "the same server as another of these URLs";
+    struct rli_answer answer = rli_answer_lost(RL_NODE_ERROR, 0);
+
+    answer.text = words;
+    answer.text_len = sizeof words - 1;
+    rli_op_note(op, node, &answer);
+}
+
+/* Adds to the report what only the release script can tell, unless another attempt has begun since. */
+RLI_COLD static void acquire_cleaned(struct rli_op *op, uint32_t node, struct rli_answer *answer)
+{
+    if (answer->outcome == RL_NODE_HELD_BY_OTHER && answer->text) /* WRONGTYPE: the key is no lock, and never will be (A13). */
+        answer->outcome = RL_NODE_ERROR;
+    if (op->machine.acquire.state != RLI_ACQUIRE_CLEANING)
+        return;
+    if (answer->outcome == RL_NODE_ERROR || (answer->holder && op->results[node].outcome == RL_NODE_HELD_BY_OTHER))
+        rli_op_note(op, node, answer);
+    if (rli_round_kind(op->cleaning, node) == RLI_RELEASE && is_duplicate(op, node, answer->outcome))
+        note_duplicate(op, node);
+}
+
+/* ---- Start and end --------------------------------------------------------------------------- */
+
+RLI_HOT static void acquire_start(struct rli_op *op, rli_instant now)
+{
+    RLI_PROBE(acquire_start, rli_lock_key(op->lock), op->lock->ttl, op->machine.acquire.wait, 0);
+    rli_queue_prepare(op, now);
+}
+
+/* The report is that of the attempt that gave the verdict (S11.8), not of one that the deadline has cut short. */
+RLI_COLD static void restore_results(struct rli_op *op)
+{
+    uint32_t nodes = op->engine->env->terms.nodes;
+
+    for (uint32_t i = 0; i < nodes; i++)
+        rli_result_move(&op->results[i], &op->results[nodes + i]);
+}
+
+RLI_HOT static void acquire_finish(struct rli_op *op, int status, rli_instant now)
+{
+    if (status == RL_OK) {
+        rli_lock_set_fence(op->lock, op->machine.acquire.attempt.fencing.token);
+        op->lock->state = RLI_LOCK_HELD;
+    }
+    rli_keep_look(&op->engine->keep, op->lock, now);
+    if (op->machine.acquire.cut_short && status != RL_CANCELED)
+        restore_results(op);
+    if (op->line.crowd)
+        leave_line(op, status, now);
+}
+
+static void count_result(struct rli_op *op, int status, rli_instant now)
+{
+    enum rl_result result = rli_result_of(status, op->machine.acquire.wait);
+    rli_span took = rli_until(now, op->begun);
+    rl_log_record *record = rli_note(op->lock, status ? RL_LOG_NOT_ACQUIRED : RL_LOG_ACQUIRED, now);
+
+    rli_count_acquire(&op->engine->env->counts, rli_group(op->engine->env, op->lock->group), result, took);
+    RLI_PROBE(acquire_done, rli_lock_key(op->lock), (int)result, took, op->attempts);
+    if (!record)
+        return;
+    record->result = (int32_t)result;
+    record->attempt = op->attempts;
+    record->took_ns = took;
+}
+
+RLI_HOT static int acquire_hand_over(struct rli_op *op, int status, rli_instant now)
+{
+    if (status == RL_OK && !rli_op_has_enough_lease(op, now))
+        status = RL_E_TOO_SLOW;
+    if (op->status == RL_OK && status != RL_OK) {
+        rli_keep_end(&op->engine->keep, op->lock);
+        rli_op_owe_release(op->engine, op->lock, now);
+    }
+    count_result(op, status, now);
+    if (status == RL_OK)
+        rli_lock_hold(op->lock, now);
+    return status;
+}
+
+static const struct rli_op_class acquire_class = {.type = RLI_OP_ACQUIRE,
+                                                  .start = acquire_start,
+                                                  .step = acquire_step,
+                                                  .waits = acquire_waits,
+                                                  .cleaned = acquire_cleaned,
+                                                  .finish = acquire_finish,
+                                                  .hand_over = acquire_hand_over};
+
+struct rli_op *rli_op_new_acquire(struct rli_engine *engine, rl_lock *lock, const rl_request *request)
+{
+    struct rli_env *env = engine->env;
+    struct rli_op *op = rli_op_new(engine, &acquire_class, lock);
+
+    if (!op)
+        return NULL;
+    struct rli_acquire *m = &op->machine.acquire;
+    struct rli_fencing *fencing = &m->attempt.fencing;
+
+    lock->ttl = rli_from_ms(request->ttl_ms);
+    m->terms = &env->terms;
+    m->ttl = lock->ttl;
+    m->wait = request->wait_ms == RL_FOREVER ? RLI_NEVER : rli_from_ms(request->wait_ms);
+    m->fail_fast = request->fail_fast;
+    m->permits.count = (uint16_t)request->permits;
+    m->duplicates.distinct = env->apart;
+    m->backoff.seed = rli_env_random(env);
+    m->attempt.e = lock->e;
+    fencing->mode = lock->mode;
+    fencing->counter = rli_op_numbers(op) + env->terms.nodes;
+    fencing->designation.node = env->fence_node;
+    fencing->designation.records = rli_op_numbers(op);
+    fencing->designation.label = env->fence_label;
+    fencing->agreed_until = &env->fence_agreed_until;
+    return op;
+}
+
+void rli_acquire_op_set_terms(struct rli_op *op, const struct rli_terms *terms)
+{
+    op->machine.acquire.terms = terms;
+}
+
+bool rli_acquire_op_may_wait(const struct rli_op *op)
+{
+    return op->type == RLI_OP_ACQUIRE && op->machine.acquire.wait;
+}
+
+bool rli_acquire_op_is_voting(const struct rli_op *op)
+{
+    return !op->finished && op->machine.acquire.state == RLI_ACQUIRE_VOTING && !op->machine.acquire.attempt.fencing.after_quorum;
+}
+
+const struct rli_ballot *rli_acquire_op_ballot(const struct rli_op *op)
+{
+    return &op->machine.acquire.attempt.ballot;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+/* acquire_op.h - the operation that runs the machine of core/acquire.h, and what the layers above may know of it. */
+#ifndef RLI_ACQUIRE_OP_H
+#define RLI_ACQUIRE_OP_H
+
+#include "engine/run.h"
+
+/* Makes the operation, as the constructors in run.h do. */
+struct rli_op *rli_op_new_acquire(struct rli_engine *engine, rl_lock *lock, const rl_request *request);
+
+/* Makes the acquisition use these options instead of the client's. Call it before the start. */
+void rli_acquire_op_set_terms(struct rli_op *op, const struct rli_terms *terms);
+
+/* Is the operation an acquisition that may wait? */
+bool rli_acquire_op_may_wait(const struct rli_op *op);
+
+/* Does an attempt await the servers' votes? */
+bool rli_acquire_op_is_voting(const struct rli_op *op);
+
+/* Returns the votes of the last attempt. */
+const struct rli_ballot *rli_acquire_op_ballot(const struct rli_op *op);
+
+#endif
