@@ -62,6 +62,7 @@ static void check_holders(void)
         "c=$($TOOL lock -t 10m --shared --label c mixed)\n"
         "$TOOL run -n --permits 2 mixed true; echo third $?\n"
         "$TOOL run -n --shared mixed true; echo reader $?\n"
+        "$TOOL elect --show mixed\n"
         "$TOOL run -n mixed true 2>&1 | sed 's/ (.*//'\n"
         "REDLATCH_TOKEN=$b $TOOL extend -t 20m mixed; echo extend $?; list\n"
         "$TOOL status mixed | sed -n 's/   id .*renewed//p'\n"
@@ -72,7 +73,7 @@ static void check_holders(void)
         "REDLATCH_TOKEN=\"${c^^} \" $TOOL unlock mixed; echo unlock $?; list\n"
         "$TOOL wait -w 30ms mixed; echo wait $?\n"
         "$TOOL wait mixed & REDLATCH_TOKEN=$b $TOOL unlock mixed; wait $!; echo free $?",
-        "third 75\nreader 0\nredlatch: mixed: held by c and 2 more\nextend 0\npermit a 0\npermit b 1\nreader c 0\n"
+        "third 75\nreader 0\nvacant\nredlatch: mixed: held by c and 2 more\nextend 0\npermit a 0\npermit b 1\nreader c 0\n"
         "mixed   held by b   1 reader   2 permits\nbreak 0\nagain 79\nbroken 79\npermit b 1\nreader c 0\nunlock 0\npermit b 1\n"
         "wait 75\nfree 0\n");
 }
