@@ -34,7 +34,7 @@ static bool prove(struct rli_node *node, rli_instant now)
             continue;
         if (!node->env->proxy && !ask(node, RLI_ASK_TIME, &node->trust.clocks[i], now))
             break;
-        rli_command_get(&command, node->canary_key);
+        rli_command_words(&command, "GET", node->canary_key);
         if (!rli_node_write(node, &command))
             break;
         rli_node_owed(node, &node->trust.proofs[i], now);

@@ -29,7 +29,10 @@ bool rli_ghosts_kill(struct rli_ghosts *ghosts, uint32_t i, struct rli_command *
         ghosts->blind = true;
         return false;
     }
-    rli_command_client_kill(ret, lost->id, lost->address);
+    rli_command_words(ret, "CLIENT", "KILL", "ID");
+    rli_arg_number(ret, lost->id);
+    rli_arg_word(ret, "ADDR");
+    rli_arg_word(ret, lost->address);
     return true;
 }
 

@@ -68,19 +68,20 @@ void rli_greeting_command(const struct rli_greeting *greeting, uint32_t i, const
 {
     switch (greeting->commands[i]) {
     case GREET_AUTH:
-        rli_command_auth(ret, url->user, url->password);
+        rli_command_words(ret, "AUTH", url->user, url->password);
         break;
     case GREET_HELLO:
-        rli_command_hello(ret, env->queue);
+        rli_command_words(ret, "HELLO", env->queue ? "3" : "2");
         break;
     case GREET_SELECT:
-        rli_command_select(ret, url->db);
+        rli_command_words(ret, "SELECT");
+        rli_arg_number(ret, url->db);
         break;
     case GREET_NAME:
-        rli_command_set_name(ret, env->client_name);
+        rli_command_words(ret, "CLIENT", "SETNAME", env->client_name);
         break;
     case GREET_INFO:
-        rli_command_client_info(ret);
+        rli_command_words(ret, "CLIENT", "INFO");
         break;
     case GREET_RUN:
         rli_command_ask(ret, RLI_ASK_SERVER);
@@ -89,7 +90,7 @@ void rli_greeting_command(const struct rli_greeting *greeting, uint32_t i, const
         rli_command_ask(ret, RLI_ASK_REPLICATION);
         break;
     case GREET_CANARY:
-        rli_command_get(ret, canary_key);
+        rli_command_words(ret, "GET", canary_key);
         break;
     case GREET_TIME:
         rli_command_ask(ret, RLI_ASK_TIME);
@@ -98,7 +99,7 @@ void rli_greeting_command(const struct rli_greeting *greeting, uint32_t i, const
         rli_command_read_canary(ret, canary_key);
         break;
     default:
-        rli_command_script_load(ret, greeting->commands[i] - (unsigned)GREET_LOAD);
+        rli_command_words(ret, "SCRIPT", "LOAD", rli_scripts[greeting->commands[i] - GREET_LOAD].text);
         break;
     }
 }

@@ -75,7 +75,7 @@ void rli_node_introduce(struct rli_node *node, rli_instant now)
     struct rli_command command;
 
     for (int i = 0; i < 2 && node->conn.greeting.curious && !node->unwanted; i++) {
-        rli_command_introduce(&command, i);
+        rli_command_words(&command, "CLIENT", "SETINFO", i ? "LIB-VER" : "LIB-NAME", i ? RL_VERSION_STRING : "redlatch");
         if (rli_node_write(node, &command))
             rli_node_owed(node, &node->introductions[i], now);
     }
@@ -87,7 +87,7 @@ RLI_COLD void rli_node_log_in(struct rli_node *node, rli_instant now)
 
     if (node->conn.logging_in) /* the answer comes first */
         return;
-    rli_command_auth(&command, node->url->user, node->url->password);
+    rli_command_words(&command, "AUTH", node->url->user, node->url->password);
     if (!rli_node_write(node, &command))
         return; /* with the next request, then */
     node->conn.outdated = false;
@@ -122,7 +122,7 @@ RLI_COLD bool rli_node_listen(struct rli_node *node, rli_instant now)
 
     if (!rli_node_channel(node) || node->listening)
         return node->listening;
-    rli_command_subscribe(&command, node->channel);
+    rli_command_words(&command, "SUBSCRIBE", node->channel);
     node->listening = rli_node_write(node, &command);
     if (node->listening)
         rli_node_owed(node, &node->subscribing, now);

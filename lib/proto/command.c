@@ -24,114 +24,25 @@ void rli_arg_script(struct rli_command *command, enum rli_script_id id, bool who
 void rli_command_ask(struct rli_command *command, enum rli_question question)
 {
     /* One section or parameter a command: before Redis 7 there was no more to be had. */
-    static const char *const words[RLI_QUESTIONS] = {
-        [RLI_ASK_SERVER] = "server",
-        [RLI_ASK_REPLICATION] = "replication",
-        [RLI_ASK_MEMORY] = "memory",
-        [RLI_ASK_STATS] = "stats",
-        [RLI_ASK_PERSISTENCE] = "persistence",
-        [RLI_ASK_CLIENTS] = "clients",
-        [RLI_ASK_CLUSTER] = "cluster",
-        [RLI_ASK_FSYNC] = "appendfsync",
-        [RLI_ASK_IDLE_TIMEOUT] = "timeout",
-        [RLI_ASK_KEEPALIVE] = "tcp-keepalive",
-        [RLI_ASK_MIN_REPLICAS] = "min-replicas-to-write",
+    static const char *const words[RLI_QUESTIONS][3] = {
+        [RLI_ASK_SERVER] = {"INFO", "server"},
+        [RLI_ASK_REPLICATION] = {"INFO", "replication"},
+        [RLI_ASK_MEMORY] = {"INFO", "memory"},
+        [RLI_ASK_STATS] = {"INFO", "stats"},
+        [RLI_ASK_PERSISTENCE] = {"INFO", "persistence"},
+        [RLI_ASK_CLIENTS] = {"INFO", "clients"},
+        [RLI_ASK_CLUSTER] = {"INFO", "cluster"},
+        [RLI_ASK_FSYNC] = {"CONFIG", "GET", "appendfsync"},
+        [RLI_ASK_IDLE_TIMEOUT] = {"CONFIG", "GET", "timeout"},
+        [RLI_ASK_KEEPALIVE] = {"CONFIG", "GET", "tcp-keepalive"},
+        [RLI_ASK_MIN_REPLICAS] = {"CONFIG", "GET", "min-replicas-to-write"},
+        [RLI_ASK_SHARDS] = {"CLUSTER", "INFO"},
     };
 
-    rli_command_begin(command);
-    if (question == RLI_ASK_TIME) {
-        rli_arg_word(command, "TIME");
-        return;
-    }
-    if (question == RLI_ASK_SHARDS) {
-        rli_arg_word(command, "CLUSTER");
-        rli_arg_word(command, "INFO");
-        return;
-    }
-    rli_arg_word(command, question < RLI_ASK_FSYNC ? "INFO" : "CONFIG");
-    if (question >= RLI_ASK_FSYNC)
-        rli_arg_word(command, "GET");
-    rli_arg_word(command, words[question]);
-}
-
-void rli_command_auth(struct rli_command *command, const char *user, const char *password)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "AUTH");
-    if (user)
-        rli_arg_word(command, user);
-    rli_arg_word(command, password);
-}
-
-void rli_command_hello(struct rli_command *command, bool resp3)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "HELLO");
-    rli_arg_word(command, resp3 ? "3" : "2");
-}
-
-void rli_command_select(struct rli_command *command, uint32_t db)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "SELECT");
-    rli_arg_number(command, db);
-}
-
-void rli_command_set_name(struct rli_command *command, const char *client_name)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "CLIENT");
-    rli_arg_word(command, "SETNAME");
-    rli_arg_word(command, client_name);
-}
-
-void rli_command_introduce(struct rli_command *command, int which)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "CLIENT");
-    rli_arg_word(command, "SETINFO");
-    rli_arg_word(command, which ? "LIB-VER" : "LIB-NAME");
-    rli_arg_word(command, which ? RL_VERSION_STRING : "redlatch");
-}
-
-void rli_command_client_info(struct rli_command *command)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "CLIENT");
-    rli_arg_word(command, "INFO");
-}
-
-void rli_command_script_load(struct rli_command *command, unsigned script)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "SCRIPT");
-    rli_arg_word(command, "LOAD");
-    rli_arg(command, rli_scripts[script].text, rli_scripts[script].length);
-}
-
-void rli_command_client_kill(struct rli_command *command, int64_t id, const char *address)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "CLIENT");
-    rli_arg_word(command, "KILL");
-    rli_arg_word(command, "ID");
-    rli_arg_number(command, id);
-    rli_arg_word(command, "ADDR");
-    rli_arg_word(command, address);
-}
-
-void rli_command_subscribe(struct rli_command *command, const char *channel)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "SUBSCRIBE");
-    rli_arg_word(command, channel);
-}
-
-void rli_command_get(struct rli_command *command, const char *key)
-{
-    rli_command_begin(command);
-    rli_arg_word(command, "GET");
-    rli_arg_word(command, key);
+    if (question == RLI_ASK_TIME) /* A lock cycle sends this one, so its length is left to the compiler. */
+        rli_command_words(command, "TIME");
+    else
+        rli_command_list(command, words[question], sizeof *words / sizeof **words);
 }
 
 void rli_command_enrol(struct rli_command *command, const char *key, const struct rli_canary *old, const struct rli_canary *begun,

@@ -100,6 +100,19 @@ static inline void rli_arg_number(struct rli_command *command, int64_t value)
     rli_arg(command, at, (size_t)(end - at));
 }
 
+/* Begins a command with these words, and leaves out those that are NULL. More arguments may follow. */
+static inline void rli_command_list(struct rli_command *command, const char *const words[], size_t count)
+{
+    rli_command_begin(command);
+    for (size_t i = 0; i < count; i++)
+        if (words[i])
+            rli_arg_word(command, words[i]);
+}
+
+/* The same, with the words as arguments: rli_command_words(&command, "CLIENT", "SETNAME", name). */
+#define rli_command_words(command, ...)                                                                                            \
+    rli_command_list((command), (const char *const[]){__VA_ARGS__}, sizeof(const char *[]){__VA_ARGS__} / sizeof(char *))
+
 /* EVALSHA and the digest; whole: EVAL and the text. */
 void rli_arg_script(struct rli_command *command, enum rli_script_id id, bool whole);
 /* The same, then the keys of a subject with one name, and its token if the script takes it. */
@@ -129,20 +142,7 @@ void rli_command_renew(struct rli_command *command, uint32_t count, bool whole_s
 void rli_command_renew_key(struct rli_command *command, const char *key, size_t key_len);
 void rli_command_renew_for(struct rli_command *command, const char *token, size_t token_len, rli_span ttl);
 
-/* The commands of a handshake. */
-void rli_command_auth(struct rli_command *command, const char *user, const char *password);
-void rli_command_hello(struct rli_command *command, bool resp3); /* or RESP2 */
-void rli_command_select(struct rli_command *command, uint32_t db);
-/* What library this is: one of two things that a server can be told, 0 or 1. */
-void rli_command_introduce(struct rli_command *command, int which);
-void rli_command_set_name(struct rli_command *command, const char *client_name);
-void rli_command_client_info(struct rli_command *command);
-void rli_command_script_load(struct rli_command *command, unsigned script);
 void rli_command_ask(struct rli_command *command, enum rli_question question);
-void rli_command_get(struct rli_command *command, const char *key);
-void rli_command_client_kill(struct rli_command *command, int64_t id, const char *address);
-
-void rli_command_subscribe(struct rli_command *command, const char *channel);
 
 /* Puts the canary `begun` under that key, if there is `old`; `born` is appended to it; NULL stands for the server's time. */
 void rli_command_enrol(struct rli_command *command, const char *key, const struct rli_canary *old, const struct rli_canary *begun,

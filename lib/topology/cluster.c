@@ -11,9 +11,7 @@ enum { TAGS_FOR_ALL_SLOTS = 110000 }; /* the numbers below this hash to every sl
 static void build_poll(const struct rli_url *url, struct rli_command *ret)
 {
     (void)url;
-    rli_command_begin(ret);
-    rli_arg_word(ret, "CLUSTER");
-    rli_arg_word(ret, "SLOTS");
+    rli_command_words(ret, "CLUSTER", "SLOTS");
 }
 
 static bool owns(const struct rli_slot_map *map, uint32_t index, uint32_t slot)

@@ -18,11 +18,7 @@ static void cover(struct rli_sources *sources, struct rli_shard *shard, rli_inst
 {
     struct rli_command command;
 
-    rli_command_begin(&command);
-    rli_arg_word(&command, "SET");
-    rli_arg_word(&command, shard->canary);
-    rli_arg_word(&command, "lost");
-    rli_arg_word(&command, "NX");
+    rli_command_words(&command, "SET", shard->canary, "lost", "NX");
     if (rli_sources_send(sources, &shard->primary, &command, now))
         shard->covered_in = sources->poll;
 }

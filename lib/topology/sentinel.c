@@ -6,10 +6,7 @@
 
 static void build_poll(const struct rli_url *url, struct rli_command *ret)
 {
-    rli_command_begin(ret);
-    rli_arg_word(ret, "SENTINEL");
-    rli_arg_word(ret, "MASTER");
-    rli_arg_word(ret, url->service);
+    rli_command_words(ret, "SENTINEL", "MASTER", url->service);
 }
 
 static bool name_canary(const struct rli_env *env, const struct rli_slot_map *map, uint32_t index, const struct rli_shard *shard,

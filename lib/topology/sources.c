@@ -159,9 +159,7 @@ static void ask_for_id(struct rli_source *source, rli_instant now)
         return;
     source->id[0] = '\0';
     source->id_refused = false;
-    rli_command_begin(&command);
-    rli_arg_word(&command, "CLUSTER");
-    rli_arg_word(&command, "MYID");
+    rli_command_words(&command, "CLUSTER", "MYID");
     source->id_request.on_reply = on_id;
     if (source->id_request.state == RLI_REQUEST_IDLE && rli_node_write(source->node, &command))
         rli_node_owed(source->node, &source->id_request, now);

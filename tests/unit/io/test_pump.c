@@ -131,7 +131,7 @@ void rli_lookup_drop(struct rli_lookup *lookup)
 static bool build(const struct rli_request *request, struct rli_command *ret)
 {
     (void)request;
-    rli_command_auth(ret, NULL, "request");
+    rli_command_words(ret, "AUTH", "request");
     return true;
 }
 

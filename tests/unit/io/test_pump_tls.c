@@ -197,7 +197,7 @@ bool rli_tls_failed_to_resume(const struct rli_tls *tls)
 static bool build(const struct rli_request *request, struct rli_command *ret)
 {
     (void)request;
-    rli_command_auth(ret, NULL, "request");
+    rli_command_words(ret, "AUTH", "request");
     return true;
 }
 

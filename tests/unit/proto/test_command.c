@@ -435,67 +435,26 @@ static void what_a_server_is_asked_about_itself(void **state)
     }
 }
 
-static void authentication(void **state)
+static void a_list_of_words(void **state)
 {
     struct rli_command command;
     struct words w = {0};
     (void)state;
-    rli_command_auth(&command, NULL, "pass word\r\n");
+    rli_command_words(&command, "AUTH", NULL, "pass word\r\n");
     say(&w, W("AUTH"));
     say(&w, W("pass word\r\n"));
     assert_command(&command, &w);
-    rli_command_auth(&command, "user", "pass");
+    rli_command_words(&command, "CLIENT", "KILL", "", "ID");
+    rli_arg_number(&command, INT64_MAX);
     w = (struct words){0};
-    say(&w, W("AUTH"));
-    say(&w, W("user"));
-    say(&w, W("pass"));
-    assert_command(&command, &w);
-}
-
-static void the_rest_of_the_handshake(void **state)
-{
-    struct rli_command command;
-    struct words w = {0};
-    (void)state;
-    rli_command_select(&command, 1000000);
-    say(&w, W("SELECT"));
-    say(&w, W("1000000"));
-    assert_command(&command, &w);
-    rli_command_set_name(&command, "red/latch");
-    w = (struct words){0};
-    say(&w, W("CLIENT"));
-    say(&w, W("SETNAME"));
-    say(&w, W("red/latch"));
-    assert_command(&command, &w);
-    rli_command_client_info(&command);
-    w = (struct words){0};
-    say(&w, W("CLIENT"));
-    say(&w, W("INFO"));
-    assert_command(&command, &w);
-    for (unsigned i = 0; i < RLI_SCRIPTS; i++) {
-        rli_command_script_load(&command, i);
-        w = (struct words){0};
-        say(&w, W("SCRIPT"));
-        say(&w, W("LOAD"));
-        say(&w, rli_scripts[i].text, rli_scripts[i].length);
-        assert_command(&command, &w);
-    }
-}
-
-/* S3.4: by id and address, so that no other client's connection can be meant. */
-static void killing_a_connection(void **state)
-{
-    struct rli_command command;
-    struct words w = {0};
-    (void)state;
-    rli_command_client_kill(&command, INT64_MAX, "[::1]:52344");
     say(&w, W("CLIENT"));
     say(&w, W("KILL"));
+    say(&w, W(""));
     say(&w, W("ID"));
     say(&w, W("9223372036854775807"));
-    say(&w, W("ADDR"));
-    say(&w, W("[::1]:52344"));
     assert_command(&command, &w);
+    for (unsigned i = 0; i < RLI_SCRIPTS; i++) /* SCRIPT LOAD takes each as a word. */
+        assert_int_equal(strlen(rli_scripts[i].text), rli_scripts[i].length);
 }
 
 /* S2.5: each digest is that of its text. */
@@ -541,9 +500,7 @@ int main(void)
         cmocka_unit_test(a_renewal_is_about_many_locks),
         cmocka_unit_test(asking_who_is_info_server),
         cmocka_unit_test(what_a_server_is_asked_about_itself),
-        cmocka_unit_test(authentication),
-        cmocka_unit_test(the_rest_of_the_handshake),
-        cmocka_unit_test(killing_a_connection),
+        cmocka_unit_test(a_list_of_words),
         cmocka_unit_test(digests_are_those_of_the_scripts),
         cmocka_unit_test(scripts_compare_before_they_write),
     };
