@@ -291,7 +291,8 @@ def holder_lists_are_shared(old, new, servers):
     needs_0_3(old, "holder lists")
 
     def holders(version):
-        return sorted((each["mode"], each["permit"], each["id"], each["holder"]) for each in status_of(version, servers, "job")["holders"])
+        listed = status_of(version, servers, "job")["holders"]
+        return sorted((each["mode"], each["permit"], each["id"], each["holder"]) for each in listed)
 
     def hold(version, mode):
         status, token, _ = version.client(servers.urls, "hold", "job", env=mode)

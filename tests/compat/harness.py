@@ -186,7 +186,7 @@ class Servers:
 
     def canaries(self):
         """The value of each canary, by server and key."""
-        found = zip(self.sockets, self.command("KEYS", "*redlatch-trust*"))
+        found = zip(self.sockets, self.command("KEYS", "*redlatch-trust*"), strict=True)
         return {(path.name, key): output("redis-cli", "-s", path, "GET", key) for path, keys in found for key in keys.split()}
 
 
