@@ -354,7 +354,8 @@ RL_API void rl_cancel_free(rl_cancel *cancel);
  * report: (may be NULL) what each node said.
  *
  * Returns RL_OK: a quorum is trusted from now on; RL_E_NO_QUORUM, RL_E_AUTH: too few answered, or they refused; RL_E_INVALID (NULL, or a client
- * with RL_TRUST_ALL, which trusts them anyway); RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms. Any thread. Since 0.2. */
+ * with RL_TRUST_ALL, which trusts them anyway); RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms, in a cluster
+ * for each shard. Any thread. Since 0.2. */
 RL_API RL_CHECK int rl_client_vouch(rl_client *client, rl_report *report);
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------------------ */

@@ -51,6 +51,18 @@ static inline const struct rli_greeting *rli_node_greeting(const struct rli_node
     return &node->conn.greeting;
 }
 
+/* Its place among the client's connections, below RLI_MAX_CONNECTIONS. */
+static inline uint32_t rli_node_index(const struct rli_node *node)
+{
+    return node->index;
+}
+
+/* Could a proxy stand between us and the server? A server that has answered CLIENT INFO is one server. */
+static inline bool rli_node_may_be_proxied(const struct rli_node *node)
+{
+    return node->role == RLI_ROLE_STANDALONE && !node->conn.self.id;
+}
+
 static inline uint32_t rli_node_serial(const struct rli_node *node)
 {
     return node->serial;

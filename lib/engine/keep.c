@@ -275,17 +275,31 @@ static void rejoin(const struct rli_round *round)
     }
 }
 
+/* Ends the slot's try without a verdict, and makes the next one due, unless the lock is over or has been tried again since. */
+static void try_again(struct rli_keep *keep, const struct rli_slot *slot, rli_instant now)
+{
+    rl_lock *lock = slot->lock;
+
+    if (!lock->trying || lock->tries != slot->tries || !lock->timer.place)
+        return;
+    lock->trying = false;
+    rli_heap_set(&keep->timers, &lock->timer, now);
+}
+
 /* This node takes no call about several keys. The client makes none any more, and renews again, one by one, what it has asked for. */
 static void split(struct rli_keep *keep, const struct rli_round *round, rli_instant now)
 {
     keep->most = 1;
-    for (uint32_t i = 0; i < round->count; i++) {
-        rl_lock *lock = round->slots[i].lock;
-        if (!lock->trying || lock->tries != round->slots[i].tries || !lock->timer.place)
-            continue;
-        lock->trying = false;
-        rli_heap_set(&keep->timers, &lock->timer, now);
-    }
+    for (uint32_t i = 0; i < round->count; i++)
+        try_again(keep, &round->slots[i], now);
+}
+
+/* A proxy may send a batch to the backend of its first key, so "absent" says nothing about the other keys (S5.9). A reclaim
+ * is a call of its own, and may follow all the same. */
+static bool may_be_misrouted(const struct rli_round *round, const struct rli_slot *slot, uint32_t node, int outcome)
+{
+    return outcome == RL_NODE_ABSENT && slot != round->slots && !round->trial &&
+           rli_node_may_be_proxied(round->requests[node].route) && !(round->restores && rli_round_shields(round, slot, node));
 }
 
 /* Can this try still succeed? A vote of an earlier one says nothing about it. */
@@ -412,17 +426,20 @@ static void send_to(struct rli_keep *keep, struct rli_round *round, uint32_t nod
 }
 
 /* Looks for the keys of kept locks on a node that may have lost them; count() reclaims those that are missing (R4). The number is bounded
- * so that the requests fit into the connection's buffer. The others are left to their next renewal, behind the grace period. */
+ * for each connection, so that the requests fit into its buffer. The others are left to their next renewal, behind the grace period. */
 RLI_COLD static void restore(struct rli_keep *keep, uint32_t node, rli_instant now)
 {
     struct rli_round *batches[RLI_LOCK_TYPES] = {0};
+    uint16_t restored[RLI_MAX_CONNECTIONS] = {0};
 
-    for (size_t i = 0; i < keep->timers.count && i < MOST_RESTORED; i++) {
+    for (size_t i = 0; i < keep->timers.count; i++) {
         rl_lock *lock = lock_of(keep->timers.entries[i].timer);
+        const struct rli_node *route = rli_route(&keep->rounds->voters[node], lock);
         struct rli_round **batch = &batches[lock->type], *to = is_alone(lock) ? NULL : *batch;
         if (!rli_lock_is_guarded(lock) || !rli_lock_counts(lock) || lock->e[node] <= now || rest_of_lease(lock, node, now) <= 0 ||
-            !rli_node_doubts(rli_route(&keep->rounds->voters[node], lock), lock->ttl + rli_lock_delay(lock), now))
+            restored[rli_node_index(route)] == MOST_RESTORED || !rli_node_doubts(route, lock->ttl + rli_lock_delay(lock), now))
             continue;
+        restored[rli_node_index(route)]++;
         if (to && !fits_batch(to, lock)) {
             send_to(keep, to, node, now);
             to = *batch = NULL;
@@ -580,6 +597,12 @@ RLI_HOT void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint3
         if (slot->spared & rli_bit(node)) /* what the answer says is of no token */
             continue;
         mine.outcome = values ? outcome_of(values[i]) : answer->outcome;
+        if (may_be_misrouted(round, slot, node, mine.outcome)) {
+            part(round);
+            if (!round->restores)
+                try_again(keep, slot, now);
+            continue;
+        }
         count(keep, round, slot, node, &mine, now);
         if (!round->restores)
             judge(keep, round, slot, now);

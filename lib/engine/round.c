@@ -325,6 +325,7 @@ RLI_COLD bool rli_round_next_shard(struct rli_round *round, uint32_t node, struc
     request->shard++;
     request->route = new_route(round, node);
     request->resent = false;
+    request->deadline = rli_add(now, round->rounds->env->terms.node_timeout);
     *answer = rli_answer_lost(RL_NODE_UNREACHABLE, ENOMEM);
     return !rli_node_refuses(request->route, false, false, true, now, answer) &&
            rli_node_send(request->route, request, NULL, 0, now);

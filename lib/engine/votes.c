@@ -94,21 +94,27 @@ RLI_HOT static void count_vote(struct rli_request *request, struct rli_answer *a
     rli_round_free_if_done(round);
 }
 
-/* May the vote give or prolong a lease, or a fencing token? Any answer to an extension is included, to keep those in order. */
+/* Would a caller act on the vote in a way that is wrong if a replaced primary gave it (T2)? That is so if it gives or prolongs a
+ * lease, backs a fencing token, or answers a query. Any answer to an extension is included, to keep those in order. */
 static bool needs_poll(const struct rli_round *round, const struct rli_answer *answer)
 {
-    if (rli_kind_is(round->kind, RLI_EXTENDS))
+    bool is_query = round->args && round->kind != RLI_SHORTEN; /* A delayed release is a release. */
+
+    if (is_query || rli_kind_is(round->kind, RLI_EXTENDS))
         return answer->outcome == RL_NODE_YES || answer->outcome == RL_NODE_ABSENT || answer->outcome == RL_NODE_HELD_BY_OTHER;
-    return answer->outcome == RL_NODE_YES &&
-           (rli_creates(round->kind) || round->kind == RLI_MINT || round->kind == RLI_CONFIRM || round->kind == RLI_VOUCH);
+    return answer->outcome == RL_NODE_YES && (rli_creates(round->kind) || rli_kind_is(round->kind, RLI_HAS_FENCE) ||
+                                              round->kind == RLI_CONFIRM || round->kind == RLI_RAISE);
 }
 
 static void confirmed(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now)
 {
     struct rli_round *round = rli_round_of(request);
+    struct rli_op *op = round->op;
 
     if (round->kind != RLI_VOUCH || !rli_round_next_shard(round, request->node, answer, now))
         count_vote(request, answer, values, now);
+    else if (op) /* Each shard has a node timeout of its own. */
+        op->machine.query.wake = rli_max(op->machine.query.wake, request->deadline);
 }
 
 /* A voter with several servers: the one that answered must still be the primary (T2), and must have been for a second (T4). */

@@ -9,7 +9,8 @@
 #include <unistd.h>
 
 static const char *program;
-static int ports[4], guards[4]; /* in front of each server, and one for statistics */
+enum { STATISTICS = 3, SHARDED, PORTS }; /* The first three ports lead to one server each, and SHARDED to all of them. */
+static int ports[PORTS], guards[PORTS];
 static pid_t running;
 static char urls[256];
 
@@ -27,6 +28,9 @@ static void configure_nutcracker(FILE *file)
     for (int i = 0; i < 3; i++)
         fprintf(file, "s%d:\n  listen: 127.0.0.1:%d\n  redis: true\n  timeout: 5000\n  servers:\n   - 127.0.0.1:%d:1\n", i,
                 ports[i], ts_server_port(p.at[i]));
+    fprintf(file, "sharded:\n  listen: 127.0.0.1:%d\n  redis: true\n  hash: md5\n  hash_tag: \"{}\"\n  servers:\n", ports[SHARDED]);
+    for (int i = 0; i < 3; i++)
+        fprintf(file, "   - 127.0.0.1:%d:1 s%d\n", ts_server_port(p.at[i]), i);
 }
 
 static void configure_envoy(FILE *file)
@@ -79,7 +83,7 @@ static void run(const char *path, const char *log)
     char number[16];
     const char *argv[8] = {program};
 
-    snprintf(number, sizeof number, "%d", ports[3]);
+    snprintf(number, sizeof number, "%d", ports[STATISTICS]);
     for (int i = 0; i < 6 && proxy->args[i]; i++)
         argv[i + 1] = strcmp(proxy->args[i], "*") == 0 ? path : strcmp(proxy->args[i], "#") == 0 ? number : proxy->args[i];
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -98,7 +102,7 @@ static int begin(void **state)
     ts_make_dir(dir, sizeof dir);
     snprintf(path, sizeof path, "%s/proxy.yaml", dir);
     snprintf(log, sizeof log, "%s/log", dir);
-    for (int i = 0; i < 4; i++)
+    for (int i = 0; i < PORTS; i++)
         ports[i] = ts_port_reserve(&guards[i]);
     FILE *file = fopen(path, "w");
     ts_check(file, "%s cannot be written", path);
@@ -118,7 +122,7 @@ static int end(void **state)
 {
     kill(running, SIGKILL);
     waitpid(running, NULL, 0);
-    for (int i = 0; i < 4; i++)
+    for (int i = 0; i < PORTS; i++)
         ts_port_release(guards[i]);
     return stop_servers(state);
 }
@@ -248,11 +252,37 @@ static void a_loss_is_seen(void **state)
     rl_client_free(later);
 }
 
+/* The proxy sends a batch of renewals to the backend of its first key, where the other keys are absent. */
+static void batches_through_a_sharding_proxy(void **state)
+{
+    enum { LOCKS = 24 };
+    rl_options options = options_with(SOON, 300);
+    rl_lock *locks[LOCKS];
+    char text[64];
+    (void)state;
+    if (proxy->configure != configure_nutcracker)
+        return;
+    ts_check(ts_eventually(SOON, listens, &ports[SHARDED]), "%s does not listen", program);
+    options.proxy = 1;
+    options.renew_batch = 64;
+    snprintf(text, sizeof text, "redis://127.0.0.1:%d", ports[SHARDED]);
+    rl_client *client = client_with(text, &options);
+    for (int i = 0; i < LOCKS; i++) {
+        snprintf(text, sizeof text, "job%d", i);
+        ts_equal(rl_acquire_renewed(client, text, 3000, 0, &locks[i]), RL_OK);
+    }
+    for (int64_t end = ts_mono_ms() + LONG; stats_of(client).renewals[RL_RESULT_OK] < 3 * (uint64_t)LOCKS; ts_sleep_ms(20))
+        ts_check(!ts_is_past(end), "the locks are not renewed");
+    for (int i = 0; i < LOCKS; i++)
+        ts_equal(rl_release(locks[i]), RL_OK);
+    rl_client_free(client);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(the_servers_pass_the_check), REAL_TEST(locks_work),     REAL_TEST(one_at_a_time),
-        REAL_TEST(a_server_restarts),          REAL_TEST(a_loss_is_seen),
+        REAL_TEST(a_server_restarts),          REAL_TEST(a_loss_is_seen), REAL_TEST(batches_through_a_sharding_proxy),
     };
     char text[1024];
 

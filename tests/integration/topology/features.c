@@ -431,6 +431,55 @@ static void majority_of_mixed_voters(bool cluster)
     check_majority(start_deployment(cluster, (ts_deployment_options){.replicas = 1, .detection_ms = 2000}), plain, other_kind->url);
 }
 
+/* ---- Limits that apply to each shard ---------------------------------------------------------------------------------------- */
+
+/* The shards are visited in the order of their ids. Each answers in time, but all together take longer than a node timeout. */
+static void vouch_on_slow_shards(bool cluster)
+{
+    enum { STEP_MS = 1500 };
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_client *client = strict_client(d->url, 2 * (int64_t)STEP_MS);
+    WAIT_UNTIL(rl_client_vouch(client, NULL) == RL_OK);
+    for (int i = 0; i < 3; i++) {
+        int turn = 0;
+        for (int k = 0; k < 3; k++) {
+            turn += strcmp(d->members[k].id, d->members[i].id) <= 0;
+        }
+        if (strcmp(ts_command(d->members[i].server, "CLIENT PAUSE %d WRITE", turn * STEP_MS), "OK") != 0) {
+            puts("this server cannot pause writes alone");
+            break;
+        }
+    }
+    ts_equal(rl_client_vouch(client, NULL), RL_OK);
+    rl_client_free(client);
+}
+
+/* R4: the locks of healthy shards, which are due first, do not use up the number of locks that a restarted one gets back at once. */
+static void restart_beside_many_locks(bool cluster)
+{
+    enum { MANY = 16500, TTL_MS = 3600000 };
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    ts_server *restarted = d->members[1].server;
+    static rl_lock *locks[MANY + 1];
+    char name[32], key[40];
+    vouch_for(d->url, NULL);
+    rl_client *client = strict_client(d->url, SOON);
+    for (int i = 0; i < MANY; i++) {
+        snprintf(name, sizeof name, "{b}%d", i);
+        locks[i] = must_acquire_renewed(client, name, TTL_MS);
+    }
+    ts_name_on(d, restarted, "rl:", "n", 0, name);
+    snprintf(key, sizeof key, "rl:%s", name);
+    locks[MANY] = must_acquire_renewed(client, name, 2 * (int64_t)TTL_MS);
+    ts_server_kill(restarted);
+    ts_deployment_recover(d);
+    WAIT_UNTIL(ts_holds(restarted, key, rl_lock_token(locks[MANY])));
+    for (int i = 0; i <= MANY; i++) {
+        rl_lock_free(locks[i]);
+    }
+    rl_client_free(client);
+}
+
 /* ---- With a connect callback ----------------------------------------------------------------------------------------------- */
 
 struct dialer {
@@ -561,6 +610,8 @@ const struct topology_case feature_cases[] = {
     CASE(pending_release_through_a_move, CLUSTER),
     CASE(majority_of_three_services, SENTINEL),
     CASE(majority_of_mixed_voters, BOTH),
+    CASE(vouch_on_slow_shards, CLUSTER),
+    CASE(restart_beside_many_locks, CLUSTER),
     CASE(both_apis, SENTINEL | QUICK),
     CASE(both_apis, CLUSTER),
     {0},

@@ -90,6 +90,78 @@ static void late_poll_is_repeated(bool cluster)
     ts_equal(late_attempt(cluster, POLL_IS_LATE, false), RL_OK);
 }
 
+static rl_lock *fenced_lock(const char *url)
+{
+    rl_options options = options_with(SOON, 300);
+    options.fence = RL_FENCE_QUORUM;
+    rl_client *client = client_with(url, &options);
+    rl_lock *lock = must_acquire(client, "job", 200);
+    rl_client_free(client);
+    return lock;
+}
+
+static void ignore_name(const void *name, size_t name_len, void *user_data)
+{
+    (void)name, (void)name_len, (void)user_data;
+}
+
+/* The client reaches the replaced primary, which answers everything, but no source that could tell it of the failover. */
+static void queries_on_the_old_primary(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1, .routed = true});
+    const char *locks_url = ts_server_url(ts_server_start(NULL));
+    rl_lock *first = fenced_lock(locks_url), *second = fenced_lock(locks_url);
+    rl_leader leader = {.size = sizeof leader};
+    char buffer[RL_LEADER_BUFFER];
+    uint64_t cursor = 0;
+    vouch_for(d->url, NULL);
+    rl_client *stale = strict_client(d->url, 500), *successor = strict_client(d->url, SOON);
+    connect_from_far(true, false);
+    WAIT_UNTIL(rl_fenced_begin(stale, "{b}total", 8, first, NULL) == RL_OK);
+    connect_from_far(false, false);
+    ts_cut(d, TS_FAR_CLIENTS, other_sources(d));
+    ts_server *promoted = depose_first_primary(d);
+    ts_sleep_ms(1100); /* until the last poll is too old */
+    WAIT_UNTIL(rl_fenced_set(successor, "{b}total", 8, second, "2", 1, NULL) == RL_OK);
+
+    connect_from_far(true, false);
+    ts_equal(rl_fenced_set(stale, "{b}total", 8, first, "1", 1, NULL), RL_E_NO_QUORUM);
+    ts_equal(rl_fenced_begin(stale, "{b}total", 8, first, NULL), RL_E_NO_QUORUM);
+    ts_equal(rl_inspect(stale, "{b}x", 4, NULL), RL_E_NO_QUORUM);
+    ts_equal(rl_leader_ask(stale, "{b}x", 4, buffer, &leader, NULL), RL_E_NO_QUORUM);
+    ts_equal(rl_find_locks(stale, 0, "*", &cursor, ignore_name, NULL, NULL), RL_E_NO_QUORUM);
+
+    ts_router_unblock(d->router, TS_FAR_CLIENTS, other_sources(d));
+    ts_router_unblock(d->router, other_sources(d), TS_FAR_CLIENTS);
+    int rc = RL_OK;
+    WAIT_UNTIL((rc = rl_fenced_set(stale, "{b}total", 8, first, "1", 1, NULL)) != RL_E_NO_QUORUM);
+    ts_equal(rc, RL_LOST);
+    assert_true(ts_holds(promoted, "{b}total", "2"));
+    rl_lock_free(first);
+    rl_lock_free(second);
+    rl_client_free(stale);
+    rl_client_free(successor);
+}
+
+/* An answer that has waited for its poll outlives the buffer that it was read from. */
+static void held_answer_keeps_its_text(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_report *report = new_report();
+    vouch_for(d->url, NULL);
+    rl_client *client = strict_client(d->url, SOON);
+    rl_lock *lock = must_acquire(client, "{b}x", LONG);
+    ts_sleep_ms(1100);
+    for (int i = 1; i < 3; i++) {
+        ts_command(cluster ? d->members[i].server : ts_sentinel_at(d, i), "CLIENT PAUSE 300");
+    }
+    ts_equal(rl_inspect(client, "{b}x", 4, report), RL_BUSY);
+    assert_string_equal(said(report, 0).holder_label, strchr(rl_lock_token(lock), ':') + 1);
+    ts_equal(rl_release(lock), RL_OK);
+    rl_report_free(report);
+    rl_client_free(client);
+}
+
 /* ---- The canary (T3 to T5) ------------------------------------------------------------------------------------------------- */
 
 /* T4: the holder extends on the new primary just before its key expires on the old one, where another client's poll is still
@@ -312,6 +384,9 @@ const struct topology_case poll_cases[] = {
     CASE(late_poll_names_the_old_primary, CLUSTER),
     CASE(late_reply_counts_after_a_new_poll, BOTH),
     CASE(late_poll_is_repeated, BOTH),
+    CASE(queries_on_the_old_primary, SENTINEL | QUICK),
+    CASE(queries_on_the_old_primary, CLUSTER),
+    CASE(held_answer_keeps_its_text, SENTINEL | QUICK),
     CASE(extension_in_the_first_second, BOTH),
     CASE(takeover_in_a_minority, CLUSTER),
     CASE(return_on_one_connection, SENTINEL | QUICK),

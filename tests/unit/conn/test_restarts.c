@@ -281,6 +281,23 @@ static void a_key_that_a_step_has_ended_is_not_reclaimed(void **state)
     end();
 }
 
+/* docs/guarantees.md: a renewed lock survives a step unless that has expired its key. */
+static void a_renewed_lock_through_a_step(void **state)
+{
+    (void)state;
+    for (int expires = 0; expires < 2; expires++) {
+        begin_known(1);
+        rl_lock *lock = keep("a", true);
+        struct key *key = find_key(&net.servers[0], "a", 1, false);
+        net.servers[0].ahead = expires ? LONG_TTL * MS * 2 : LONG_TTL * MS / 2;
+        key->expires = expires ? 0 : key->expires - net.servers[0].ahead;
+        pass(LONG_TTL * MS * 2);
+        assert_int_equal(lock->lost != 0, expires);
+        drop(lock);
+        end();
+    }
+}
+
 /* A client without INFO has marked it. Its canary does not name the run, and is replaced. */
 static void a_replaced_mark_is_kept(void **state)
 {
@@ -654,6 +671,7 @@ int main(void)
         cmocka_unit_test(a_release_reads_the_canary_again),
         cmocka_unit_test(a_repeated_release_counts_under_our_own_mark),
         cmocka_unit_test(a_key_that_a_step_has_ended_is_not_reclaimed),
+        cmocka_unit_test(a_renewed_lock_through_a_step),
         cmocka_unit_test(a_replaced_mark_is_kept),
         cmocka_unit_test(a_client_that_knows_better_revokes_the_mark),
         cmocka_unit_test(a_new_client_waits_under_a_revoked_mark),

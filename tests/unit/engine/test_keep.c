@@ -636,6 +636,31 @@ static void batches_that_cannot_be_are_split_at_once(void **state)
         }
 }
 
+/* A proxy may send a batch to the backend of its first key. Another key is absent only if a call of its own says so. */
+static void a_proxy_may_misroute_a_batch(void **state)
+{
+    rl_options options = test_options();
+    rl_lock *locks[2];
+    (void)state;
+    options.proxy = 1;
+    options.renew_batch = 64;
+    begin_keeping(1, &options);
+    keep_many(locks, 2, 10000);
+    net.servers[0].says_of_batches = "*2\r\n:1\r\n:0\r\n";
+    go_on(0);
+    expect_told("");
+    assert_int_equal(net.servers[0].refused, 1);
+    assert_int_equal(net.servers[0].renewed, 1);
+
+    net.servers[0].says_of_batches = NULL;
+    lose_keys(&net.servers[0]);
+    go_on(4000 * MS);
+    assert_true(locks[0]->lost && locks[1]->lost);
+    hear();
+    drop_all(locks, 2);
+    end();
+}
+
 /* A lock that is over, or decided, or tried once more since, is left as it is. */
 static void a_late_refusal_splits_nothing(void **state)
 {
@@ -1610,6 +1635,7 @@ int main(void)
         cmocka_unit_test(a_key_that_stays_denied_keeps_to_itself),
         cmocka_unit_test(keys_that_are_denied_together),
         cmocka_unit_test(batches_that_cannot_be_are_split_at_once),
+        cmocka_unit_test(a_proxy_may_misroute_a_batch),
         cmocka_unit_test(a_late_refusal_splits_nothing),
         cmocka_unit_test(votes_count_for_each_lock),
         cmocka_unit_test(one_node_that_lost_it_shortens_the_lease),
