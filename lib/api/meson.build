@@ -15,6 +15,7 @@ redlatch_sources += files(
   'last_error.c',
   'lead.c',
   'lost.c',
+  'maintenance.c',
   'metrics.c',
   'office.c',
   'report.c',

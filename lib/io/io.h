@@ -97,6 +97,9 @@ void rli_poll_flush(struct rli_poll *poll, rli_instant now);
 void rli_poll_wait(struct rli_poll *poll, struct rli_waiter *waiter);
 void rli_waiter_done(struct rli_waiter *waiter);
 
+/* Sends what there is to send, or else waits for one event, `until` at the latest. The caller must be the client's only thread. */
+void rli_poll_turn(struct rli_poll *poll, rli_instant until);
+
 /* The keeper's life, on its thread, until it is told to stop. keeper.waker has been made before. */
 void rli_poll_keep(struct rli_poll *poll);
 void rli_poll_stop_keeping(struct rli_poll *poll);

@@ -323,6 +323,14 @@ void rli_poll_wait(struct rli_poll *poll, struct rli_waiter *waiter)
     hand_over(poll);
 }
 
+RLI_COLD void rli_poll_turn(struct rli_poll *poll, rli_instant until)
+{
+    if (rli_servers_dirty(&poll->pump.engine->servers))
+        rli_pump_flush(&poll->pump, rli_now());
+    else
+        turn(poll, NULL, until);
+}
+
 void rli_waiter_done(struct rli_waiter *waiter)
 {
     if (waiter->asleep && !waiter->done) {

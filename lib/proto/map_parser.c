@@ -241,6 +241,10 @@ void rli_map_parser_begin(struct rli_map_parser *parser, enum rli_map_command co
 
 void rli_map_parser_element(struct rli_map_parser *parser, const struct rli_element *element)
 {
+    if (parser->on_element) {
+        parser->on_element(parser, element);
+        return;
+    }
     parser->started |= element->depth == 0;
     if (element->depth == 0 || !parser->started || parser->status != RLI_MAP_OK)
         return;

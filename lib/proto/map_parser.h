@@ -13,6 +13,7 @@
 
 #include "core/slot_map.h"
 
+struct rli_element;
 struct rli_reply;
 
 enum { RLI_MAX_MAP_BYTES = 4 * 1024 * 1024 };
@@ -41,6 +42,8 @@ struct rli_map_parser {
     struct rli_map_source source;
     enum rli_map_command command;
     uint32_t other_sentinels; /* result of SENTINEL MASTER: how many others this Sentinel knows */
+    /* This takes the elements of a reply that is no map. A parser that has it is neither begun nor ended. */
+    void (*on_element)(struct rli_map_parser *parser, const struct rli_element *element);
 
     /* private */
     enum rli_map_status status;

@@ -30,8 +30,8 @@ static bool has_refused(const struct rli_shard *shard, uint32_t slot)
 }
 
 /* With a hash tag in the prefix, all locks lie in one slot, together with the usual canary. */
-static bool name_canary(const struct rli_env *env, const struct rli_slot_map *map, uint32_t index, const struct rli_shard *shard,
-                        char ret[RLI_CANARY_KEY])
+bool rli_cluster_name_canary(const struct rli_env *env, const struct rli_slot_map *map, uint32_t index,
+                             const struct rli_shard *shard, char ret[RLI_CANARY_KEY])
 {
     if (rli_has_hash_tag(env->prefix, env->prefix_len)) {
         snprintf(ret, RLI_CANARY_KEY, "%s", owns(map, index, rli_hash_slot(env->prefix, env->prefix_len)) ? env->canary : "");
@@ -64,7 +64,7 @@ static bool open_cluster(struct rli_voter *voter)
     static const struct rli_discovery_rules rules = {
         .poll = {.reply = RLI_CLUSTER_SLOTS, .build = build_poll, .asks_primaries = true, .noun = "cluster nodes"},
         .slot_of = rli_hash_slot,
-        .name_canary = name_canary,
+        .name_canary = rli_cluster_name_canary,
     };
 
     return rli_discovery_open(voter, &rules);

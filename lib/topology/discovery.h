@@ -22,6 +22,10 @@ struct rli_discovery_rules {
     bool has_epochs;
 };
 
+/* This is the `name_canary` of cluster.c. */
+bool rli_cluster_name_canary(const struct rli_env *env, const struct rli_slot_map *map, uint32_t index,
+                             const struct rli_shard *shard, char ret[RLI_CANARY_KEY]);
+
 struct rli_held_reply;
 
 struct rli_discovery {

@@ -20,7 +20,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 MUTABLE = ("lib", "tools", "include", "packaging")
 COPIED = (*MUTABLE, "tests", "share", "meson.build", "meson_options.txt")
-SUFFIXES = (".c", ".h", ".hpp", ".lua", ".map", ".build")
+SUFFIXES = (".c", ".h", ".hpp", ".lua", ".map", ".build", ".conf")
 MOST_SEEDS = 30000
 SEED_RANGE = 10**9  # each range of seeds has its own kind of world (tests/sim/README.md)
 BLANK = r"(?:\s|\\\n)*"  # a line continuation counts as white space

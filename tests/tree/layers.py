@@ -21,11 +21,12 @@ LIB = Path(__file__).resolve().parents[2] / "lib"
 # The folders that are not listed are sets of independent modules, each with a header of its own.
 INTERFACES = {
     "conn": {"node.h"},
-    "topology": {"topology.h"},
+    "topology": {"topology.h", "admin.h"},
     "lock": {"lock.h"},
     "engine": {"engine.h"},
     "election": {"elect.h"},
     "io": {"io.h"},
+    "maintenance": {"maintenance.h"},
     "api": {"callback.h"},
 }
 

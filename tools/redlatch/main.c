@@ -24,6 +24,12 @@ static const struct row {
     {"break", "--id ID [OPTION...] NAME", "Force the release of a lock", BREAK, break_command},
     {"trust", "--vouch [OPTION...]", "End the grace period of restarted servers", TRUST, trust_command},
     {"doctor", "[OPTION...]", "Check the servers for problems that put locks at risk", DOCTOR, doctor_command},
+    {"pre-stop", "--state FILE [OPTION...] [DB:PREFIX...]", "Prepare the local server for a restart without a grace period",
+     RESTART, pre_stop_command},
+    {"post-start", "--state FILE [OPTION...] [DB:PREFIX...]", "Skip or start the grace period of the local server", RESTART,
+     post_start_command},
+    {"handover", "[OPTION...] [--] COMMAND [ARGUMENT...]", "Run a failover command; skip the grace period if nothing was lost",
+     HANDOVER, handover_command},
 };
 enum { COMMANDS = sizeof commands / sizeof *commands };
 
@@ -56,7 +62,7 @@ static int help(const char *name)
         return EXIT_USAGE;
     puts("usage: redlatch COMMAND [OPTION...] [ARGUMENT...]\n\nDistributed locks on Redis servers.\n\nCommands:");
     for (size_t i = 0; i < COMMANDS; i++)
-        printf("  %-8s %s\n", commands[i].name, commands[i].help);
+        printf("  %-10s %s\n", commands[i].name, commands[i].help);
     puts("\nSee 'redlatch help COMMAND' for a command's options, and redlatch(1) for the manual.");
     return 0;
 }

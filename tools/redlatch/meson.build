@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The command line tool: a user of the public API like any other.
+# The command line tool: a user of the public API like any other, but for the private entry in maintenance.h.
 redlatch_tool = executable(
   'redlatch',
   'cancel.c',
@@ -15,8 +15,10 @@ redlatch_tool = executable(
   'keeper.c',
   'lease.c',
   'main.c',
+  'maintenance.c',
   'observe.c',
   'options.c',
+  'restart.c',
   'rotation.c',
   'run.c',
   'say.c',
@@ -28,6 +30,7 @@ redlatch_tool = executable(
   'token.c',
   'tree.c',
   'trust.c',
+  c_args: private_headers,
   dependencies: [redlatch_dep, threads_dep],
   install: true,
 )

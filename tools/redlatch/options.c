@@ -75,6 +75,8 @@ static const struct row rows[] = {
     {0, "samples", "N", "number of latency samples (default: 200)", DOCTOR, NUMBER, AT(samples), 1, 100000},
     {0, "clock", "TIME", "measure clock drift over TIME", DOCTOR, DURATION, AT(clock_ms), 0, LONGEST},
     {0, "pin", NULL, "store these settings for other clients to be checked against", DOCTOR, SET, AT(pin), 1, 0},
+    {0, "state", "FILE", "file that links a stop to the next start (required)", RESTART, TEXT, AT(state), 0, 0},
+    {0, "group", "HOST:PORT,...", "with a plain URL: the primary and all its replicas", HANDOVER, SERVERS, AT(group), 0, 0},
     {0, "all", NULL, "list all locks, or those that match PATTERN", STATUS, SET, AT(all), 1, 0},
     {0, "json", NULL, "print JSON", STATUS | ELECT | DOCTOR, SET, AT(json), 1, 0},
     {'v', "verbose", NULL, "explain what is being done", ALL, SET, AT(verbose), 1, 0},
@@ -302,7 +304,7 @@ bool options_read(struct options *ret, enum command command, int argc, char **ar
     enum { OPERAND = 1 };
     /* What follows the NAME of run and elect belongs to the command. Elsewhere options may stand anywhere. */
     bool runs = command & (RUN | ELECT), after_dashes = false;
-    char letters[2 * ROWS + 3] = {runs ? '+' : '-', ':'};
+    char letters[2 * ROWS + 3] = {runs || command == HANDOVER ? '+' : '-', ':'};
     int operands = 1; /* they are collected at the start of argv, which getopt has passed */
     struct option words[ROWS + 1] = {{0}};
     size_t length = 2, count = 0;

@@ -18,7 +18,9 @@ enum command {
     ELECT = 128,
     DOCTOR = 256,
     TRUST = 512,
-    ALL = 1023
+    RESTART = 1024, /* pre-stop and post-start */
+    HANDOVER = 2048,
+    ALL = 4095
 };
 
 struct options {
@@ -39,6 +41,8 @@ struct options {
     int64_t exit_busy, exit_lost, status_fd; /* exit_lost: -1 = the command's own; status_fd: -1 = none */
     /* doctor */
     int64_t samples, clock_ms, pin;
+    /* planned maintenance */
+    const char *state, *group;
     /* what is said */
     int64_t json, all, show, observe, vouch, yes, verbose, quiet, help;
     char **operands; /* what follows the options, with a NULL at the end */

@@ -247,6 +247,11 @@ const rl_options *servers_settings(void)
     return &settings.options;
 }
 
+const char *servers_urls(void)
+{
+    return settings.urls;
+}
+
 const char *servers_name_fault(const char *name)
 {
     rl_request request;

@@ -21,6 +21,7 @@ void servers_close(rl_client *client);
 
 /* The client's options, until servers_close. */
 const rl_options *servers_settings(void);
+const char *servers_urls(void); /* as they were given, with passwords */
 
 /* Why the client refuses this lock name or these election options; NULL if it does not. */
 const char *servers_name_fault(const char *name);

@@ -106,26 +106,13 @@ static void a_grace_period_is_named(void **state)
     ts_server_stop(own);
 }
 
-/* Runs the drop-in's ExecStartPost with this build of the tool and this server. */
+/* This is the command of the drop-in of 0.3, of which copies are installed. */
 static void run_drop_in(const ts_server *own)
 {
-    static const char key[] = "ExecStartPost=-/usr/bin/redlatch ";
-    const char *arguments[16] = {TOOL};
-    FILE *file = fopen(PACKAGING "/redis-grace-period.conf", "r");
-    char line[256] = "", *rest;
-    size_t count = 1;
-
-    ts_check(file, "there is no drop-in");
-    while (strncmp(line, key, sizeof key - 1) != 0)
-        ts_check(fgets(line, sizeof line, file), "it has no %s", key);
-    fclose(file);
-    for (char *word = strtok_r(line + sizeof key - 1, " \n", &rest); word && count < 15; word = strtok_r(NULL, " \n", &rest))
-        arguments[count++] = strncmp(word, "redis://", 8) == 0 ? ts_server_url(own) : word;
-    output_of(arguments);
-    ts_between(output_end, 0, 1);
+    ts_between(run_tool("doctor", "--quiet", "--samples", "1", "--trust", "strict", "--urls", ts_server_url(own)), 0, 1);
 }
 
-static void the_drop_in_starts_the_grace_period(void **state)
+static void the_old_drop_in_starts_the_grace_period(void **state)
 {
     (void)state;
     for (int empty = 0; empty < 2; empty++) {
@@ -145,4 +132,4 @@ static void the_drop_in_starts_the_grace_period(void **state)
 }
 
 TOOL_MAIN(3, "restarts", ts_test(a_running_job_reclaims_its_lock), ts_test(a_job_that_was_overtaken_fails),
-          ts_test(reads_write_no_canary), ts_test(a_grace_period_is_named), ts_test(the_drop_in_starts_the_grace_period))
+          ts_test(reads_write_no_canary), ts_test(a_grace_period_is_named), ts_test(the_old_drop_in_starts_the_grace_period))

@@ -29,7 +29,7 @@ complete_words() {
         printf "%s\n" "${COMPREPLY[@]}"' - "$@" | sort
 }
 
-commands=$(redlatch help | sed -nE 's/^  ([a-z]+) .*/\1/p')
+commands=$(redlatch help | sed -nE 's/^  ([a-z-]+) .*/\1/p')
 [ "$(wc -w <<<"$commands")" -ge 7 ] || complain "only these commands were found: $commands"
 diff <(printf '%s\n' help "$commands" | sort) <(complete_words redlatch '') || complain 'the commands of the help (<) and of bash (>) differ'
 diff <(printf '%s\n' help "$commands" | sort) <(sed -n '/^\.Sh SYNOPSIS/,/^\.Sh DESC/s/^\.Cm //p' "$page" | sort -u) ||

@@ -3,7 +3,7 @@
 _redlatch() {
     local word=${COMP_WORDS[COMP_CWORD]} words=
     if [ "$COMP_CWORD" = 1 ]; then
-        words="help $(redlatch help 2>/dev/null | sed -nE 's/^  ([a-z]+) .*/\1/p')"
+        words="help $(redlatch help 2>/dev/null | sed -nE 's/^  ([a-z-]+) .*/\1/p')"
     elif [[ ${COMP_WORDS[COMP_CWORD - 1]} == -- ]]; then
         words=$(compgen -c -- "$word")
     elif [[ $word == -* ]]; then

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # Completions of redlatch(1) for fish. The words come from its own help.
 function __redlatch_commands
-    redlatch help 2>/dev/null | string replace -rf '^  ([a-z]+) +(.*)' '$1\t$2'
+    redlatch help 2>/dev/null | string replace -rf '^  ([a-z-]+) +(.*)' '$1\t$2'
 end
 function __redlatch_options
     set -l words (commandline -opc)

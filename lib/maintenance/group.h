@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* group.h - lists the servers that can take a primary's place, and reads their INFO (M5, M7). */
+#ifndef RLI_GROUP_H
+#define RLI_GROUP_H
+
+#include "maintenance/server.h"
+
+/* Each adds those servers to the group that it does not have yet. */
+bool rli_group_add_listed(struct rli_group *group, struct rli_maintenance *m);   /* These are in m->group. */
+bool rli_group_add_replicas(struct rli_group *group, struct rli_maintenance *m); /* A Sentinel names these. */
+/* These are the replicas of that cluster node and of the group's first member, and all primaries without slots. */
+bool rli_group_add_shard(struct rli_group *group, struct rli_server *server, const struct rli_primary *primary);
+
+/* Opens a connection to a member. */
+bool rli_member_open(struct rli_server *server, struct rli_maintenance *m, const struct rli_primary *address);
+/* Fills `info` of the first `count` members. */
+void rli_group_read(struct rli_group *group, struct rli_maintenance *m, uint32_t count);
+
+#endif

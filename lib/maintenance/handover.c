@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: MIT */
+/* handover.c - saves each primary's canary, has the failover started, and restores the canary on the successor if that has every
+ * write (M5 to M7). Nothing is left to clean up at any point, because the marker expires. */
+#include "maintenance/group.h"
+#include "maintenance/marker.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const rli_span poll_interval = 25 * RLI_MS, replication_limit = 250 * RLI_MS;
+static const rli_span failover_limit = 10000 * RLI_MS; /* A cluster abandons a manual failover after 5 s. */
+static const rli_span limit_after_failure = 2000 * RLI_MS, settling_limit = 5000 * RLI_MS;
+
+struct shard {
+    struct rli_primary primary;
+    struct rli_group group;
+    struct rli_saved_canary saved;
+    char failure[sizeof((struct rli_maintenance *)0)->why]; /* This is why M5 has failed, or empty. */
+    bool done;
+};
+
+static bool is_plain(const struct rli_maintenance *m)
+{
+    return m->voter->url->kind == RLI_URL_STANDALONE;
+}
+
+static int64_t epoch_of(const struct rli_maintenance *m, const struct rli_primary *primary)
+{
+    return m->voter->url->kind == RLI_URL_SENTINEL ? (int64_t)primary->epoch : -1;
+}
+
+/* Returns the primary that a new poll names for the key, or NULL. It is valid until the connections are driven again. */
+static const struct rli_primary *poll_for(struct rli_maintenance *m, const char *key)
+{
+    rli_instant since = rli_now(), until = rli_add(since, 2 * m->voter->servers->env->terms.node_timeout);
+    struct rli_failure failure;
+
+    rli_voter_refresh(m->voter, true, since);
+    while (!rli_voter_primary(m->voter, key, since) && rli_now() < until)
+        rli_drive_until(m, rli_add(rli_now(), RLI_MS));
+    if (rli_voter_primary(m->voter, key, since))
+        return rli_voter_primary(m->voter, key, since);
+    rli_voter_explain_poll(m->voter, &failure);
+    rli_blame(m, "no primary is known", &failure);
+    return NULL;
+}
+
+/* ---- Before the failover (M5) ---------------------------------------------------------------- */
+
+static bool list_members(struct shard *shard, struct rli_server *server)
+{
+    struct rli_maintenance *m = server->m;
+    struct rli_group *group = &shard->group;
+
+    if (is_plain(m))
+        return true;
+    group->members[group->count++].address = shard->primary;
+    return group->epoch < 0 ? rli_group_add_shard(group, server, &shard->primary) : rli_group_add_replicas(group, m);
+}
+
+/* A backlog counts only if it reaches further back than every member. One that has just been made needs the marker for that. */
+static void read_members(struct rli_maintenance *m, struct rli_group *group, int64_t offset_before_marker)
+{
+    rli_instant until = rli_add(rli_now(), replication_limit);
+
+    for (;;) {
+        rli_group_read(group, m, group->count);
+        rli_group_record(group);
+        if (group->least_offset > offset_before_marker || rli_now() >= until)
+            return;
+        rli_drive_until(m, rli_add(rli_now(), poll_interval));
+    }
+}
+
+static bool put_primary_first(struct shard *shard, struct rli_server *server, const struct rli_server_info *info)
+{
+    struct rli_member *members = shard->group.members;
+
+    for (uint32_t i = 0; i < shard->group.count; i++) {
+        if (strcmp(members[i].run_id, info->run_id) == 0) {
+            struct rli_member first = members[0];
+            members[0] = members[i];
+            members[i] = first;
+            shard->primary = members[0].address;
+            return true;
+        }
+    }
+    return rli_give_reason(server->m, "%s is not among the listed servers, or has just restarted", server->name);
+}
+
+static bool save_shard(struct rli_maintenance *m, struct shard *shard)
+{
+    struct rli_server server;
+    struct rli_server_info info;
+
+    shard->group.epoch = epoch_of(m, &shard->primary);
+    bool saved = (is_plain(m) ? rli_server_open(&server, m, RLI_TARGET_URL, NULL) : rli_member_open(&server, m, &shard->primary)) &&
+                 list_members(shard, &server) && rli_server_info(&server, &info) &&
+                 rli_save_canaries(&server, &info, &shard->saved, 1, false);
+    if (saved) {
+        memcpy(shard->group.replid, info.replid, sizeof info.replid);
+        read_members(m, &shard->group, info.offset);
+        saved = put_primary_first(shard, &server, &info);
+    }
+    rli_server_close(&server);
+    return saved;
+}
+
+/* One poll confirms all shards, after the last marker was written. */
+static void prepare(struct rli_maintenance *m, struct shard *shards, uint32_t count)
+{
+    for (struct shard *shard = shards; shard < shards + count; shard++)
+        if (!save_shard(m, shard))
+            memcpy(shard->failure, m->why, sizeof m->why);
+    if (is_plain(m))
+        return;
+    rli_instant since = rli_now();
+    (void)poll_for(m, shards[0].saved.key);
+    for (struct shard *shard = shards; shard < shards + count; shard++) {
+        const struct rli_primary *named = rli_voter_primary(m->voter, shard->saved.key, since);
+        bool same = named && rli_same_primary(named, &shard->primary);
+
+        if (!*shard->failure && (!same || rli_canary_epoch(&shard->saved.canary) != shard->group.epoch))
+            snprintf(shard->failure, sizeof shard->failure, "an earlier failover was under way, or no client had noticed it");
+    }
+}
+
+/* Returns NULL if there is no primary or no memory. */
+static struct shard *find_shards(struct rli_maintenance *m, uint32_t *ret_count)
+{
+    const struct rli_env *env = m->voter->servers->env;
+    rli_instant since = rli_now();
+
+    if (!is_plain(m) && !poll_for(m, env->canary))
+        return NULL;
+    uint32_t count = rli_voter_shard_count(m->voter);
+    struct shard *shards = rli_calloc(count * sizeof *shards);
+    if (!shards) {
+        rli_give_reason(m, "out of memory");
+        return NULL;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const char *key = rli_voter_shard_key(m->voter, i);
+
+        shards[i].saved.db = m->voter->url->db;
+        snprintf(shards[i].saved.key, sizeof shards[i].saved.key, "%s", key ? key : env->canary);
+        const struct rli_primary *primary = is_plain(m) ? NULL : rli_voter_primary(m->voter, shards[i].saved.key, since);
+        if (primary)
+            shards[i].primary = *primary;
+    }
+    *ret_count = count;
+    return shards;
+}
+
+/* ---- After it (M6, M7) ----------------------------------------------------------------------- */
+
+/* Behind a plain URL, the failover is over when the old primary is a replica and exactly one other server a primary. */
+static const struct rli_primary *listed_successor(struct rli_maintenance *m, struct rli_group *group)
+{
+    const struct rli_primary *successor = NULL;
+    uint32_t primaries = 0;
+
+    rli_group_read(group, m, group->count);
+    for (uint32_t i = 0; i < group->count; i++) {
+        if (group->members[i].info.primary) {
+            successor = i ? &group->members[i].address : NULL;
+            primaries++;
+        }
+    }
+    return primaries == 1 ? successor : NULL;
+}
+
+static const struct rli_primary *successor_of(struct rli_maintenance *m, struct shard *shard, rli_instant since)
+{
+    if (is_plain(m))
+        return listed_successor(m, &shard->group);
+    const struct rli_primary *named = rli_voter_primary(m->voter, shard->saved.key, since);
+    return named && !rli_same_primary(named, &shard->primary) ? named : NULL;
+}
+
+/* Waits until no reply of the old primary counts any more (T4). *ret_canary is the one that the successor has by then. */
+static bool await_settling(struct rli_maintenance *m, struct shard *shard, struct rli_primary *successor,
+                           struct rli_canary *ret_canary)
+{
+    rli_instant again, until = rli_add(rli_now(), settling_limit);
+    const struct rli_canary *canary;
+    const char *key;
+
+    if (is_plain(m)) {
+        rli_drive_until(m, rli_add(rli_now(), RLI_POLL_VALIDITY));
+        return listed_successor(m, &shard->group) || rli_give_reason(m, "the servers' roles have changed again");
+    }
+    while (!(canary = rli_voter_settle(m->voter, shard->saved.key, rli_now(), &again, &key))) {
+        if (rli_now() >= until)
+            return rli_give_reason(m, "no canary could be written on the new primary");
+        rli_drive_until(m, again);
+    }
+    const struct rli_primary *named = rli_voter_primary(m->voter, shard->saved.key, RLI_GONE);
+    if (!named || !rli_same_primary(named, successor))
+        return rli_give_reason(m, "the primary has changed again");
+    *ret_canary = *canary;
+    return strcmp(key, shard->saved.key) == 0 || rli_give_reason(m, "slots have moved");
+}
+
+static bool has_every_write(struct shard *shard, struct rli_server *server, const struct rli_primary *successor,
+                            const struct rli_server_info *info)
+{
+    struct rli_maintenance *m = server->m;
+    struct rli_group *group = &shard->group;
+    const struct rli_member *member;
+    char name[RLI_ENDPOINT];
+
+    group->new_epoch = epoch_of(m, successor);
+    if (m->voter->url->kind == RLI_URL_CLUSTER && !rli_group_add_shard(group, server, successor))
+        return false;
+    rli_group_read(group, m, group->epoch < 0 ? group->count : 1);
+    const char *doubt = rli_failover_doubt(group, info, &member);
+    if (!doubt)
+        return true;
+    if (!member)
+        return rli_give_reason(m, "%s", doubt);
+    rli_name_address(&member->address, name);
+    return rli_give_reason(m, member == group->members ? "the old primary, %s, %s" : "%s may have been primary in between: it %s",
+                           name, doubt);
+}
+
+/* M2: the old primary's clock is read first, so that the time between the two readings counts against the new one. */
+static bool outwait_clock(struct shard *shard, struct rli_server *server)
+{
+    struct rli_maintenance *m = server->m;
+    rli_span ahead = RLI_NEVER;
+    struct rli_server old;
+    bool read = rli_member_open(&old, m, &shard->primary);
+
+    for (int i = 0; i < 5 && read; i++) {
+        read = rli_server_call(&old, "TIME", NULL) && rli_server_call(server, "TIME", NULL) &&
+               ((old.session.time && server->session.time) || rli_give_reason(m, "TIME: malformed reply"));
+        ahead = rli_min(ahead, rli_until(server->session.time, old.session.time));
+    }
+    rli_server_close(&old);
+    if (!read)
+        return false;
+    rli_span wait = rli_clock_wait(ahead, m->voter->servers->env->terms.drift_ppm);
+    if (wait == RLI_NEVER)
+        return rli_give_reason(m, "the new primary's clock is %lld ms ahead", (long long)rli_to_ms_ceil(ahead));
+    rli_drive_until(m, rli_add(rli_now(), wait));
+    return true;
+}
+
+static bool restore_shard(struct rli_maintenance *m, struct shard *shard, struct rli_primary *successor)
+{
+    struct rli_canary settled;
+    struct rli_server_info info;
+    struct rli_server server;
+    bool has_settled = await_settling(m, shard, successor, &settled); /* This starts the grace period, if there is no proof. */
+
+    if (*shard->failure)
+        return rli_give_reason(m, "%s", shard->failure);
+    if (!has_settled)
+        return false;
+    bool restored = rli_member_open(&server, m, successor) && rli_server_info(&server, &info) &&
+                    (is_plain(m) || rli_canary_is_current(m, &settled, &info) ||
+                     rli_give_reason(m, "the new primary has just restarted or been a replica")) &&
+                    has_every_write(shard, &server, successor, &info) && outwait_clock(shard, &server) &&
+                    rli_restore_canary(&server, &info, &shard->saved, shard->group.new_epoch);
+    rli_server_close(&server);
+    return restored;
+}
+
+static int finish_shard(struct rli_maintenance *m, struct shard *shard, struct rli_primary successor)
+{
+    char name[RLI_ENDPOINT];
+
+    shard->done = true;
+    rli_name_address(&successor, name);
+    if (!restore_shard(m, shard, &successor)) {
+        rli_say(m, "%s is the new primary, and the grace period was not skipped: %s", name, m->why);
+        return RL_BUSY;
+    }
+    rli_say(m, "%s is the new primary; nothing was lost, so the grace period was skipped%s", name,
+            rli_earlier_grace_note(&shard->saved.canary));
+    return RL_OK;
+}
+
+/* Waits for the first failover, and then also deals with those that have happened meanwhile. */
+static int follow(struct rli_maintenance *m, struct shard *shards, uint32_t count, rli_span limit)
+{
+    rli_instant since = rli_now(), until = rli_add(since, limit);
+    int status = RL_OK;
+    uint32_t seen = 0, before;
+
+    do {
+        before = seen;
+        if (is_plain(m))
+            rli_drive_until(m, rli_add(rli_now(), poll_interval));
+        else
+            (void)poll_for(m, shards[0].saved.key);
+        for (struct shard *shard = shards; shard < shards + count; shard++) {
+            const struct rli_primary *successor = shard->done ? NULL : successor_of(m, shard, since);
+
+            seen += successor != NULL;
+            if (successor && finish_shard(m, shard, *successor) != RL_OK)
+                status = RL_BUSY;
+        }
+    } while (seen ? seen > before && seen < count : rli_now() < until);
+    if (seen)
+        return status;
+    rli_say(m, "no failover was seen within %lld s; a later one will have a grace period", (long long)rli_to_ms_ceil(limit) / 1000);
+    return RL_BUSY;
+}
+
+int rli_around_failover(struct rli_maintenance *m)
+{
+    struct rli_group listed = {0};
+    uint32_t count = 0;
+
+    if (is_plain(m) != (m->group != NULL)) {
+        rli_say(m, is_plain(m) ? "a plain URL needs --group with the addresses of the primary and all its replicas"
+                               : "--group is only for a plain URL");
+        return RL_E_INVALID;
+    }
+    if (m->group && !rli_group_add_listed(&listed, m)) {
+        rli_say(m, "--group: %s", m->why);
+        return RL_E_INVALID;
+    }
+    struct shard *shards = find_shards(m, &count);
+    if (!shards) {
+        rli_say(m, "the grace period cannot be skipped: %s", m->why);
+        (void)m->fail_over(m->argument);
+        return RL_BUSY;
+    }
+    shards[0].group = listed;
+    prepare(m, shards, count);
+    rli_span limit = m->fail_over(m->argument) == 0 ? failover_limit : limit_after_failure;
+    int status = RL_BUSY;
+    if (is_plain(m) && *shards[0].failure)
+        rli_say(m, "the grace period was not skipped: %s", shards[0].failure);
+    else
+        status = follow(m, shards, count, limit);
+    rli_free(shards);
+    return status;
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/* replication.h - decides from the servers' INFO whether a new primary has every write of the old one (M2, M6, M7). Pure. */
+#ifndef RLI_REPLICATION_H
+#define RLI_REPLICATION_H
+
+#include "core/slot_map.h"
+#include "os/instant.h"
+
+enum { RLI_ID = 41, RLI_MAX_MEMBERS = 32 };
+
+struct rli_server_info {
+    char run_id[RLI_ID]; /* This is empty if the server has not answered. */
+    char replid[RLI_ID], replid2[RLI_ID];
+    int64_t offset, second_offset;
+    int64_t backlog_start; /* This is the offset of the backlog's first byte, or -1 without a backlog. */
+    bool primary, has_replicas, cluster;
+};
+
+/* Each adds the fields of one section, and returns false if one is missing. */
+bool rli_info_read_server(struct rli_server_info *info, const char *text);
+bool rli_info_read_replication(struct rli_server_info *info, const char *text);
+bool rli_is_null_id(const char *id);
+
+struct rli_member {
+    struct rli_primary address;
+    char run_id[RLI_ID]; /* This is from before the failover, and empty if the member did not answer or was not listed then. */
+    struct rli_server_info info; /* This is the latest reading. */
+};
+
+/* A group is the servers that can take a primary's place. */
+struct rli_group {
+    struct rli_member members[RLI_MAX_MEMBERS]; /* The old primary is the first. */
+    uint32_t count;
+    char replid[RLI_ID];      /* This is the old primary's. */
+    int64_t least_offset;     /* No member was further behind in that history before the failover. */
+    int64_t epoch, new_epoch; /* These are -1 without Sentinel. */
+};
+
+/* Takes the run ids and the least offset from the members' `info`, which was read before the failover (M5). A member with another
+ * history counts as silent, because it may be about to load old data. */
+void rli_group_record(struct rli_group *group);
+
+/* Returns NULL if the successor has all writes that counted, and otherwise what speaks against that. *ret_member is the member
+ * concerned, or NULL. */
+const char *rli_failover_doubt(const struct rli_group *group, const struct rli_server_info *successor,
+                               const struct rli_member **ret_member);
+
+/* Returns the time in which all leases end that cannot tolerate a clock so far ahead, or RLI_NEVER if that is too long (M2). */
+rli_span rli_clock_wait(rli_span ahead, uint32_t drift_ppm);
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT */
+/* server.c - waits for a session's connection and replies, and words its failures. */
+#include "maintenance/server.h"
+
+#include "io/io.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+static const rli_span retry_interval = 20 * RLI_MS;
+
+bool rli_give_reason(struct rli_maintenance *m, const char *format, ...)
+{
+    char why[sizeof m->why];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(why, sizeof why, format, arguments);
+    va_end(arguments);
+    memcpy(m->why, why, strlen(why) + 1);
+    return false;
+}
+
+bool rli_blame(struct rli_maintenance *m, const char *subject, const struct rli_failure *failure)
+{
+    if (failure->words_len)
+        return rli_give_reason(m, "%s: %.*s", subject, (int)failure->words_len, failure->words);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the text of a real errno value is static
+    return rli_give_reason(m, "%s: %s", subject, strerror(failure->sys_errno ? failure->sys_errno : ECONNRESET));
+}
+
+void rli_say(const struct rli_maintenance *m, const char *format, ...)
+{
+    char line[2 * sizeof m->why];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    m->say(line);
+}
+
+void rli_name_address(const struct rli_primary *address, char ret[RLI_ENDPOINT])
+{
+    snprintf(ret, RLI_ENDPOINT, strchr(address->host, ':') ? "[%s]:%u" : "%s:%u", address->host, address->port);
+}
+
+void rli_drive_until(struct rli_maintenance *m, rli_instant until)
+{
+    while (rli_now() < until)
+        rli_poll_turn(m->poll, until);
+}
+
+/* Returns true once the session is idle. A session that has timed out stays unusable. */
+static bool await(struct rli_server *server)
+{
+    struct rli_session *session = &server->session;
+    rli_instant until = rli_add(rli_now(), server->m->voter->servers->env->terms.node_timeout);
+
+    while (rli_session_state(session) == RLI_SESSION_BUSY && rli_now() < until)
+        rli_poll_turn(server->m->poll, until);
+    if (rli_session_state(session) == RLI_SESSION_IDLE)
+        return true;
+    if (rli_session_state(session) == RLI_SESSION_BUSY)
+        rli_failure_note(&session->failure, RL_NODE_UNREACHABLE, ETIMEDOUT, NULL, 0);
+    server->failed = true;
+    return rli_blame(server->m, server->name, rli_session_failure(session));
+}
+
+bool rli_server_open(struct rli_server *server, struct rli_maintenance *m, enum rli_target target,
+                     const struct rli_primary *address)
+{
+    *server = (struct rli_server){.m = m, .patient_until = RLI_GONE};
+    if (address)
+        rli_name_address(address, server->name);
+    else
+        rli_url_endpoint(m->voter->url, server->name);
+    rli_session_open(&server->session, m->voter, target, address, rli_now());
+    return await(server);
+}
+
+void rli_server_close(struct rli_server *server)
+{
+    rli_session_close(&server->session, rli_now());
+}
+
+static bool is_starting(const struct rli_server *server)
+{
+    const char *error = rli_server_text(server, 0);
+
+    return strncmp(error, "LOADING", strlen("LOADING")) == 0 || strncmp(error, "CLUSTERDOWN", strlen("CLUSTERDOWN")) == 0;
+}
+
+bool rli_server_run(struct rli_server *server, const struct rli_command *command, struct rli_map_parser *parser)
+{
+    while (await(server)) {
+        rli_session_send(&server->session, command, parser, rli_now());
+        if (!await(server))
+            break;
+        if (server->session.type != RLI_ERROR)
+            return true;
+        if (parser || !is_starting(server) || rli_now() >= server->patient_until) {
+            server->failed = true;
+            return rli_give_reason(server->m, "%s: %.*s: %s", server->name, (int)command->length[0], command->argv[0],
+                                   server->session.count ? rli_server_text(server, 0) : "malformed reply");
+        }
+        rli_drive_until(server->m, rli_add(rli_now(), retry_interval));
+    }
+    return false;
+}
+
+bool rli_server_call(struct rli_server *server, const char *word, ...)
+{
+    struct rli_command command;
+    va_list words;
+
+    rli_command_begin(&command);
+    va_start(words, word);
+    for (; word; word = va_arg(words, const char *))
+        rli_arg_word(&command, word);
+    va_end(words);
+    return rli_server_run(server, &command, NULL);
+}
+
+bool rli_server_select(struct rli_server *server, uint32_t db)
+{
+    struct rli_command command;
+
+    rli_command_words(&command, "SELECT");
+    rli_arg_number(&command, db);
+    if (db != server->db && !rli_server_run(server, &command, NULL))
+        return false;
+    server->db = db;
+    return true;
+}
+
+bool rli_server_info(struct rli_server *server, struct rli_server_info *ret)
+{
+    struct rli_server_info info = {0};
+
+    *ret = info;
+    if (!rli_server_call(server, "INFO", "server", NULL))
+        return false;
+    bool whole = rli_info_read_server(&info, rli_server_text(server, 0));
+    if (!rli_server_call(server, "INFO", "replication", NULL))
+        return false;
+    if (!whole || !rli_info_read_replication(&info, rli_server_text(server, 0))) {
+        server->failed = true;
+        return rli_give_reason(server->m, "%s: INFO lacks the run id or the replication ids; is it a Sentinel or a proxy?",
+                               server->name);
+    }
+    *ret = info;
+    return true;
+}
+
+bool rli_server_canary(struct rli_server *server, const char *key, struct rli_canary *ret)
+{
+    if (!rli_server_call(server, "GET", key, NULL))
+        return false;
+    *ret = rli_canary_read(rli_server_text(server, 0), strlen(rli_server_text(server, 0)));
+    return true;
+}

@@ -1,0 +1,642 @@
+/* SPDX-License-Identifier: MIT */
+/* test_handover.c - planned maintenance on real Sentinel services and clusters (M1 to M7).
+ *
+ * The command under `handover` only waits, while the test plays the failover. */
+#include "deployment.h"
+#include "maintenance.h"
+
+static const char *const saving[] = {"--save", "3600 1", NULL};
+
+static ts_deployment *d;
+static ts_server *primary, *replica, *third; /* These are the servers of the shard that has SLOT. */
+static struct tool handover;
+static char gate[PATH_MAX];
+
+static void deploy(bool cluster, ts_deployment_options options)
+{
+    ts_time_limit(120);
+    d = cluster ? ts_cluster_start(&options) : ts_sentinel_start(&options);
+    primary = ts_primary_at(d, SLOT);
+    replica = ts_replica_of(d, primary, 0);
+    third = ts_replica_of(d, primary, 1);
+    use_servers(d->url);
+    ts_await_replicas(d, primary);
+}
+
+#define sentinel(...) deploy(false, (ts_deployment_options){__VA_ARGS__})
+#define cluster(...) deploy(true, (ts_deployment_options){__VA_ARGS__})
+
+/* Returns once the tool has started its command. */
+static void begin_with(const char *option, const char *value)
+{
+    snprintf(gate, sizeof gate, "%s/gate", ts_server_dir(primary));
+    (void)remove(gate);
+    handover = start("handover", "--node-timeout", "5s", option, value, "--", "sh", "-c",
+                     "echo started; until [ -e \"$0\" ]; do sleep 0.02; done", gate);
+    await_text(&handover, "started");
+}
+
+static void begin(void)
+{
+    begin_with("--prefix", "rl:");
+    ts_await_replicas(d, primary);
+}
+
+static void open_gate(void)
+{
+    fclose(fopen(gate, "we"));
+}
+
+static void finish(int status, const char *text)
+{
+    open_gate();
+    await_text(&handover, text);
+    ts_equal(end_of(&handover), status);
+}
+
+static void expect_skipped(void)
+{
+    finish(0, "the grace period was skipped");
+    expect_no_grace_period();
+}
+
+static void expect_not_skipped(const char *reason)
+{
+    finish(1, reason);
+    expect_grace_period();
+}
+
+static void cut_off(const ts_server *one, const ts_server *other)
+{
+    ts_cut(d, ts_host(d, one), ts_host(d, other));
+}
+
+static bool is_linked(void *follower)
+{
+    const char *status = ts_info(follower, "master_link_status");
+
+    return status && strcmp(status, "up") == 0;
+}
+
+/* The link bypasses the router. */
+static void follow(ts_server *follower, const ts_server *source)
+{
+    ts_command(follower, "REPLICAOF 127.0.0.1 %d", ts_server_port(source));
+    ts_check(ts_eventually(SOON, is_linked, follower), "no replication link");
+}
+
+/* Without the Sentinels' announcements, only the test's writes move the offsets. */
+static void silence_sentinels(void)
+{
+    ts_command(primary, "ACL SETUSER default -publish");
+    ts_command(primary, "CONFIG SET repl-ping-replica-period 3600");
+}
+
+/* Tells the Sentinels of a failover, as the one that has led it would. */
+static void announce(const ts_server *promoted, int epoch)
+{
+    char hello[160];
+
+    for (int i = 0; i < d->options.sentinels; i++) {
+        const ts_member *leader = ts_member_of(d, ts_sentinel_at(d, (i + 1) % d->options.sentinels));
+        snprintf(hello, sizeof hello, "127.0.0.1,%d,%s,%d," TS_SERVICE ",127.0.0.1,%d,%d", leader->port, leader->id, epoch,
+                 ts_member_of(d, promoted)->port, epoch);
+        ts_command(ts_sentinel_at(d, i), "PUBLISH __sentinel__:hello %s", hello);
+    }
+}
+
+static void promote(ts_server *promoted, int epoch)
+{
+    ts_command(promoted, "REPLICAOF NO ONE");
+    announce(promoted, epoch);
+}
+
+static void pause_and_fail_over(void)
+{
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    ts_failover(d, primary);
+}
+
+/* ---- Failovers that lose nothing ------------------------------------------------------------- */
+
+static void cluster_failover_and_back(void **state)
+{
+    struct witnesses witnesses;
+    (void)state;
+
+    cluster(.replicas = 1, .detection_ms = 5000);
+    start_witnesses(&witnesses);
+    for (int i = 0; i < 2; i++) {
+        begin();
+        primary = ts_failover(d, primary);
+        expect_skipped();
+        ts_deployment_recover(d);
+    }
+    check_witnesses(&witnesses);
+}
+
+static void sentinel_failover_while_paused(void **state)
+{
+    struct witnesses witnesses;
+    (void)state;
+
+    sentinel(.replicas = 2, .password = "data", .sentinel_password = "watch");
+    start_witnesses(&witnesses);
+    begin();
+    pause_and_fail_over();
+    expect_skipped();
+    ts_server_restart(primary); /* This is the rest of a rolling upgrade. */
+    check_witnesses(&witnesses);
+}
+
+static bool coordinates(void *source)
+{
+    return strcmp(ts_command(source, "SENTINEL FAILOVER " TS_SERVICE " COORDINATED"), "OK") == 0;
+}
+
+static void sentinel_failover_coordinated(void **state)
+{
+    struct witnesses witnesses;
+    (void)state;
+
+    if (!ts_server_is_valkey(server) || strtol(ts_info(server, "valkey_version"), NULL, 10) < 9)
+        return;
+    sentinel(.replicas = 2, .detection_ms = 5000);
+    start_witnesses(&witnesses);
+    begin();
+    ts_check(ts_eventually(SOON, coordinates, ts_sentinel_at(d, 0)), "the failover is refused");
+    expect_skipped();
+    check_witnesses(&witnesses);
+}
+
+static void begin_plain(void)
+{
+    char group[64];
+
+    primary = ts_server_start((const char *[]){"--repl-diskless-sync-delay", "0", NULL});
+    replica = ts_server_start(NULL);
+    follow(replica, primary);
+    use_servers(ts_server_url(primary));
+    ts_check(ts_wait_present(replica, "rl:{b}before", SOON), "no replication");
+    snprintf(group, sizeof group, "127.0.0.1:%d,127.0.0.1:%d", ts_server_port(replica), ts_server_port(primary));
+    begin_with("--group", group);
+    setenv("REDLATCH_URLS", ts_server_url(replica), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
+}
+
+static void plain_failover(void **state)
+{
+    (void)state;
+    begin_plain();
+    ts_command(primary, "FAILOVER");
+    expect_skipped();
+}
+
+static void plain_old_primary_must_be_a_replica(void **state)
+{
+    (void)state;
+    begin_plain();
+    ts_check(ts_wait_present(replica, "rl:redlatch-stop:", SOON), "no marker");
+    ts_command(replica, "REPLICAOF NO ONE");
+    expect_not_skipped("no failover was seen");
+}
+
+static void a_clock_slightly_ahead_is_waited_out(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .skew_ms = 16, .skewed_member = 1);
+    begin();
+    int64_t begun = ts_mono_ms();
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    promote(replica, 1);
+    finish(0, "was skipped");
+    ts_check(ts_mono_ms() - begun >= 1000 + 15 * 200, "short leases may still run");
+}
+
+static void nested_handovers_serve_two_prefixes(void **state)
+{
+    char port[16];
+    (void)state;
+
+    cluster(.replicas = 1);
+    ts_equal(client("trust", "--vouch", "--yes", "--prefix", "{b}:"), 0);
+    snprintf(port, sizeof port, "%d", ts_server_port(replica));
+    output_with("handover", "--", TOOL, "handover", "--prefix", "{b}:", "--", "redis-cli", "-p", port, "cluster", "failover");
+    ts_check(output_end == 0, "it says: %s", output);
+    expect_no_grace_period();
+    ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "{b}:", "x"), 0);
+}
+
+/* ---- Failovers without a proof --------------------------------------------------------------- */
+
+static void cluster_replica_lags(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1, .routed = true);
+    begin();
+    cut_off(primary, replica);
+    (void)hold("{b}late");
+    ts_failover_begin(d, primary, "TAKEOVER");
+    expect_not_skipped("writes that the new primary lacks");
+}
+
+static void sentinel_failover_without_a_pause(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    begin();
+    ts_failover(d, primary);
+    ts_set_px(primary, "rl:{b}late", "token", 3600000);
+    expect_not_skipped("writes that the new primary lacks");
+}
+
+static void the_old_primary_crashes(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    begin();
+    ts_server_kill(primary);
+    promote(replica, 1);
+    expect_not_skipped("does not answer");
+}
+
+/* A client whose poll is still fresh counts this grant (T2). */
+static void the_old_primary_grants_within_a_second(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    silence_sentinels();
+    begin();
+    promote(replica, 1);
+    int64_t begun = ts_mono_ms();
+    open_gate();
+    ts_sleep_ms(700);
+    ts_set_px(primary, "rl:{b}late", "token", 3600000);
+    if (ts_mono_ms() - begun < 1000)
+        expect_not_skipped("writes that the new primary lacks");
+    else /* The machine was too busy for the grant to count. */
+        (void)end_of(&handover);
+}
+
+static void a_clock_far_ahead(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .skew_ms = 2000, .skewed_member = 1);
+    begin();
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    promote(replica, 1);
+    expect_not_skipped("ms ahead");
+}
+
+static void a_flush_before_the_failover(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    (void)hold("{b}late");
+    begin();
+    ts_command(primary, "FLUSHALL");
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    ts_await_replicas(d, primary);
+    promote(replica, 1);
+    ts_set_px(replica, CANARY, "lost", 0); /* No client shall take the empty server for a new one. */
+    expect_not_skipped("lacks the marker");
+}
+
+static void the_old_primary_reloads_from_its_replica(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .routed = true);
+    silence_sentinels();
+    begin();
+    cut_off(primary, replica);
+    (void)hold("{b}late");
+    follow(primary, replica);
+    promote(replica, 1);
+    expect_not_skipped("has loaded other data");
+}
+
+static bool has_marker(void *member)
+{
+    return ts_exists(member, "rl:redlatch-stop:");
+}
+
+/* After that reload, the old primary's backlog reaches back to before the marker. */
+static void the_old_primary_reloads_from_a_replica_that_lags(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 2, .routed = true);
+    silence_sentinels();
+    cut_off(primary, third);
+    begin_with("--prefix", "rl:");
+    ts_check(ts_eventually(SOON, has_marker, replica), "no marker");
+    cut_off(primary, replica);
+    (void)hold("{b}late");
+    follow(primary, third);
+    follow(primary, replica);
+    ts_check(ts_eventually(SOON, has_marker, primary), "no marker");
+    promote(replica, 1);
+    expect_not_skipped("has loaded other data");
+}
+
+static void the_new_primary_crashes(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    silence_sentinels();
+    begin();
+    ts_command(replica, "SAVE");
+    promote(replica, 1);
+    ts_set_px(replica, "rl:{b}late", "token", 3600000);
+    ts_server_kill(replica);
+    ts_server_restart(replica);
+    expect_not_skipped("not skipped: the new primary");
+}
+
+static void the_new_primary_reloads(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    silence_sentinels();
+    begin();
+    promote(replica, 1);
+    ts_set_px(replica, "rl:{b}late", "token", 3600000);
+    follow(replica, primary);
+    ts_await_replicas(d, primary);
+    ts_command(replica, "REPLICAOF NO ONE");
+    expect_not_skipped("the new primary has restarted or loaded other data");
+}
+
+static void sentinel_third_primary(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 2);
+    silence_sentinels();
+    begin();
+    promote(third, 1);
+    ts_command(third, "PEXPIRE rl:{b}before 7200000");
+    ts_server_kill(third);
+    promote(replica, 2);
+    expect_not_skipped("another primary may have come in between");
+}
+
+static bool names_third(void *source)
+{
+    return ts_named_by(d, source, SLOT) == third;
+}
+
+static void fail_over_by_way_of_a_third(void)
+{
+    cluster(.replicas = 2, .routed = true, .detection_ms = 8000);
+    begin();
+    ts_isolate(d, ts_host(d, primary) | ts_host(d, replica));
+    ts_command(third, "CLUSTER FAILOVER TAKEOVER");
+    ts_check(ts_await_new_primary(d, primary, SLOT) == third, "another server has taken over");
+    ts_command(third, "PEXPIRE rl:{b}before 7200000");
+    ts_server_kill(third);
+    ts_heal(d);
+    ts_check(ts_eventually(SOON, names_third, replica), "the replica has not heard of it");
+    ts_command(replica, "CLUSTER FAILOVER TAKEOVER");
+    ts_check(ts_await_new_primary(d, third, SLOT) == replica, "another server has taken over");
+}
+
+static void cluster_third_primary(void **state)
+{
+    (void)state;
+    fail_over_by_way_of_a_third();
+    expect_not_skipped("may have been primary in between");
+}
+
+static void cluster_third_primary_is_forgotten(void **state)
+{
+    (void)state;
+    fail_over_by_way_of_a_third();
+    ts_command(replica, "CLUSTER FORGET %s", ts_member_of(d, third)->id);
+    expect_not_skipped("may have been primary in between");
+}
+
+static void the_backlog_wraps(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .args = (const char *[]){"--repl-backlog-size", "16kb", NULL});
+    begin();
+    for (int i = 0; i < 20; i++) {
+        ts_command(primary, "SETRANGE filler 0 %020000d", i);
+        ts_await_replicas(d, primary);
+    }
+    pause_and_fail_over();
+    expect_not_skipped("repl-backlog-size");
+}
+
+static void the_canary_moves_to_another_shard(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1);
+    begin();
+    char *key = strdup(ts_command(primary, "KEYS " CANARY "*"));
+    ts_move_slot(d, ts_key_slot(key), ts_primary_at(d, TS_SLOTS - 1));
+    free(key);
+    ts_failover(d, primary);
+    expect_not_skipped("not skipped");
+}
+
+static void a_denied_command_still_fails_over(void **state)
+{
+    static const char *const denied[] = {"-multi", "-exec", "-cluster|nodes", "-del"};
+    char url[96];
+    (void)state;
+
+    if (strtol(ts_info(server, "redis_version"), NULL, 10) < 7) /* It cannot deny a subcommand. */
+        return;
+    cluster(.replicas = 1, .detection_ms = 5000);
+    snprintf(url, sizeof url, "redis+cluster://tool:secret@127.0.0.1:%d", ts_server_port(primary));
+    for (size_t i = 0; i < sizeof denied / sizeof *denied; i++) {
+        for (int j = 0; j < d->count; j++)
+            ts_command(d->members[j].server, "ACL SETUSER tool on >secret ~* +@all %s", denied[i]);
+        ts_check(ts_eventually(SOON, vouches, NULL), "%s", output);
+        setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe)
+        begin();
+        setenv("REDLATCH_URLS", d->url, 1); // NOLINT(concurrency-mt-unsafe)
+        primary = ts_failover(d, primary);
+        expect_not_skipped("not skipped");
+        ts_deployment_recover(d);
+    }
+}
+
+static void an_interruption_leaves_the_grace_period(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    for (int ms = 0; ms < 40; ms += 4) {
+        struct tool early = start("handover", "true");
+        ts_sleep_ms(ms);
+        kill(early.child.pid, SIGKILL);
+        (void)end_of(&early);
+    }
+    expect_no_grace_period();
+    begin();
+    pause_and_fail_over();
+    kill(handover.child.pid, SIGINT);
+    open_gate();
+    ts_equal(end_of(&handover), -SIGINT);
+    expect_grace_period();
+}
+
+static void the_command_decides_the_status(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    ts_equal(run_tool("handover"), 64);
+    ts_equal(run_tool("handover", "--urls", ts_server_url(primary), "true"), 78);
+    ts_equal(run_tool("handover", "--urls", ts_server_url(primary), "--group", "redis://a", "true"), 78);
+    ts_equal(run_tool("handover", "sh", "-c", "exit 3"), 3);
+    ts_equal(run_tool("handover", "/nonexistent"), 127);
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_server_kill(ts_sentinel_at(d, i));
+    output_with("handover", "echo", "has run");
+    check_output("no primary is known");
+    check_output("has run");
+    ts_equal(output_end, 1);
+}
+
+/* ---- Restarts -------------------------------------------------------------------------------- */
+
+static void restart_and_resume(void)
+{
+    struct witnesses witnesses;
+
+    start_witnesses(&witnesses);
+    ts_check(restart_cleanly(primary) == 0, "it says: %s", output);
+    expect_no_grace_period();
+    check_witnesses(&witnesses);
+}
+
+static void sentinel_restart(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .args = saving);
+    restart_and_resume();
+}
+
+static void cluster_restart(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1, .args = saving);
+    restart_and_resume();
+}
+
+static void expect_one_grace_period(const char *key)
+{
+    char *written = ts_get(primary, key);
+
+    expect_grace_period();
+    ts_check(written && ts_holds(primary, key, written), "a client has replaced %s", written);
+    free(written);
+}
+
+static void sentinel_grace_period_starts_once(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    ts_equal(restart_cleanly(primary), 1); /* The epoch comes from the state file. */
+    expect_one_grace_period(CANARY);
+    ts_command(primary, "SAVE");
+    ts_server_kill(primary);
+    start_again(primary);
+    ts_equal(post_start(primary), 1); /* The epoch comes from the old canary. */
+    expect_one_grace_period(CANARY);
+}
+
+static void cluster_restarts_empty(void **state)
+{
+    (void)state;
+    cluster(.replicas = 0);
+    (void)hold("{b}late");
+    char *key = strdup(ts_command(primary, "KEYS " CANARY "*"));
+    for (int i = 0; i < d->count; i++)
+        ts_server_kill(d->members[i].server);
+    for (int i = 0; i < d->count; i++) {
+        start_again(d->members[i].server);
+        ts_equal(post_start(d->members[i].server), 1);
+    }
+    expect_one_grace_period(key);
+    free(key);
+}
+
+/* With the others away no poll succeeds, so only the placeholder is written. */
+static void cluster_node_starts_alone(void **state)
+{
+    (void)state;
+    cluster(.replicas = 0);
+    (void)hold("{b}late");
+    for (int i = 0; i < d->count; i++)
+        ts_server_kill(d->members[i].server);
+    start_again(primary);
+    ts_equal(post_start(primary), 1);
+    ts_deployment_recover(d);
+    expect_grace_period();
+}
+
+static void cluster_node_fails_over_when_it_stops(void **state)
+{
+    (void)state;
+    if (!ts_server_is_valkey(server) || strtol(ts_info(server, "valkey_version"), NULL, 10) < 9)
+        return;
+    cluster(.replicas = 1, .args = (const char *[]){"--save", "3600 1", "--shutdown-on-sigterm", "failover", NULL});
+    ts_equal(pre_stop(primary), 0);
+    ts_server_term(primary);
+    ts_await_new_primary(d, primary, SLOT);
+    start_again(primary);
+    (void)post_start(primary);
+    ts_deployment_recover(d);
+    expect_grace_period();
+}
+
+static int skip_old_servers(void **state)
+{
+    start_server(state);
+    if (!can_pause_writes(server))
+        ts_skip_program("the server cannot pause only writes");
+    return 0;
+}
+
+int main(int argc, char **argv)
+{
+    enum { QUICK = 3 }; /* --quick runs only the first ones. */
+    const struct CMUnitTest tests[] = {
+        ts_test(cluster_replica_lags),
+        ts_test(sentinel_failover_while_paused),
+        ts_test(cluster_restart),
+        ts_test(cluster_failover_and_back),
+        ts_test(sentinel_failover_coordinated),
+        ts_test(plain_failover),
+        ts_test(plain_old_primary_must_be_a_replica),
+        ts_test(a_clock_slightly_ahead_is_waited_out),
+        ts_test(nested_handovers_serve_two_prefixes),
+        ts_test(sentinel_failover_without_a_pause),
+        ts_test(the_old_primary_crashes),
+        ts_test(the_old_primary_grants_within_a_second),
+        ts_test(a_clock_far_ahead),
+        ts_test(a_flush_before_the_failover),
+        ts_test(the_old_primary_reloads_from_its_replica),
+        ts_test(the_old_primary_reloads_from_a_replica_that_lags),
+        ts_test(the_new_primary_crashes),
+        ts_test(the_new_primary_reloads),
+        ts_test(sentinel_third_primary),
+        ts_test(cluster_third_primary),
+        ts_test(cluster_third_primary_is_forgotten),
+        ts_test(the_backlog_wraps),
+        ts_test(the_canary_moves_to_another_shard),
+        ts_test(a_denied_command_still_fails_over),
+        ts_test(an_interruption_leaves_the_grace_period),
+        ts_test(the_command_decides_the_status),
+        ts_test(sentinel_restart),
+        ts_test(sentinel_grace_period_starts_once),
+        ts_test(cluster_restarts_empty),
+        ts_test(cluster_node_starts_alone),
+        ts_test(cluster_node_fails_over_when_it_stops),
+    };
+    bool quick = argc > 1 && strcmp(argv[1], "--quick") == 0;
+
+    ts_need_server();
+    return ts_run_spread(quick ? QUICK : 4, "handover", tests, quick ? QUICK : sizeof tests / sizeof *tests, skip_old_servers,
+                         stop_server);
+}

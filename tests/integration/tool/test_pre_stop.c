@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: MIT */
+/* test_pre_stop.c - pre-stop and post-start on a single server, run by the lines of the systemd drop-in (M1, M3, M4). */
+#include "maintenance.h"
+
+#define SAVING "--save", "3600 1"
+#define used_server(...) used_server_with((const char *[]){__VA_ARGS__, NULL})
+
+static ts_server *used_server_with(const char *const *args)
+{
+    ts_server *own = ts_server_start(args);
+
+    use_servers(ts_server_url(own));
+    return own;
+}
+
+static void expect_no_proof(ts_server *own, const char *reason)
+{
+    ts_equal(post_start(own), 1);
+    check_output(reason);
+    expect_grace_period();
+}
+
+static void expect_no_pause(ts_server *own)
+{
+    ts_check(strcmp(ts_command(own, "SET other-program 1"), "OK") == 0, "a write has failed");
+}
+
+static void restart_and_resume(ts_server *own)
+{
+    struct witnesses witnesses;
+
+    start_witnesses(&witnesses);
+    ts_equal(restart_cleanly(own), 0);
+    check_output("nothing was lost");
+    expect_no_grace_period();
+    check_witnesses(&witnesses);
+    ts_check(!ts_exists(own, "rl:redlatch-stop:"), "the marker is still there");
+}
+
+static void a_restart_with_a_snapshot_resumes(void **state)
+{
+    (void)state;
+    restart_and_resume(used_server(SAVING));
+}
+
+static void a_restart_with_an_append_only_file_resumes(void **state)
+{
+    (void)state;
+    restart_and_resume(used_server("--appendonly", "yes"));
+}
+
+static void a_client_that_came_first_resumes(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(pre_stop(own), 0);
+    start_again(own);
+    struct tool waiter = start_program(client_tool(), "run", "--ttl", "1h", "waiting", "true");
+    expect_refusal("early");
+    ts_equal(post_start(own), 0);
+    ts_equal(end_of(&waiter), 0);
+}
+
+static void writes_wait_after_the_marker(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(pre_stop(own), 0);
+    ts_check(run_tool("lock", "-n", "--node-timeout", "300ms", "--ttl", "1h", "late") != 0, "a lock was granted");
+    ts_between(pre_stop(own), 1, 69); /* A server that is already paused costs the tool its time limit at most. */
+    start_again(own);
+    expect_no_proof(own, "no clean stop");
+}
+
+static void an_older_snapshot_is_no_proof(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(restart_cleanly(own), 0);
+    copy_file(own, "dump.rdb", "backup"); /* It has an earlier marker. */
+    (void)hold("{b}late");
+    ts_equal(pre_stop(own), 0);
+    ts_server_term(own);
+    copy_file(own, "backup", "dump.rdb");
+    start_again(own);
+    expect_no_proof(own, "lacks the marker");
+}
+
+static void a_flush_is_no_proof(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    (void)hold("{b}late");
+    ts_equal(pre_stop(own), 0);
+    start_again(own);
+    ts_command(own, "FLUSHALL");
+    (void)hold("takes-it-for-new");
+    expect_no_proof(own, "lacks the marker");
+}
+
+static void crash_after_a_grant(ts_server *own)
+{
+    ts_set_px(own, "rl:{b}late", "token", 3600000);
+    ts_server_kill(own);
+}
+
+static void a_state_file_serves_once(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(restart_cleanly(own), 0);
+    crash_after_a_grant(own);
+    ts_server_restart(own); /* It loads the snapshot with the marker, and nothing renames. */
+    expect_no_proof(own, "no clean stop");
+}
+
+static void a_start_without_the_tool_uses_the_file_up(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(pre_stop(own), 0);
+    start_again(own);
+    crash_after_a_grant(own);
+    start_again(own);
+    expect_no_proof(own, "no clean stop");
+}
+
+static void an_unnoticed_crash_is_not_forgotten(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_command(own, "SAVE");
+    crash_after_a_grant(own);
+    start_again(own);
+    ts_equal(pre_stop(own), 1);
+    check_output("earlier run");
+    expect_no_pause(own);
+    start_again(own);
+    expect_no_proof(own, "no clean stop");
+}
+
+static void an_earlier_grace_period_runs_on(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    crash_after_a_grant(own);
+    start_again(own);
+    ts_equal(post_start(own), 1);
+    char *before = ts_get(own, CANARY);
+    ts_equal(restart_cleanly(own), 0);
+    expect_grace_period();
+    ts_check(strcmp(strrchr(ts_command(own, "GET " CANARY), ':'), strrchr(before, ':')) == 0, "it has started anew");
+    free(before);
+}
+
+static void a_mark_is_revoked(void **state)
+{
+    ts_server *own = ts_server_start((const char *[]){SAVING, NULL});
+    (void)state;
+
+    setenv("REDLATCH_URLS", ts_server_url(own), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
+    (void)hold("first");
+    ts_equal(restart_cleanly(own), 0);
+    check_output("until the server has been in use for its ttl");
+    ts_check(strstr(ts_command(own, "GET " CANARY), ":0+"), "the mark was kept");
+}
+
+static void a_replica_could_take_the_address(void **state)
+{
+    ts_server *own = used_server(SAVING, "--repl-diskless-sync-delay", "0"), *standby = ts_server_start(NULL);
+    (void)state;
+
+    ts_command(standby, "REPLICAOF 127.0.0.1 %d", ts_server_port(own));
+    ts_check(ts_wait_present(standby, "rl:{b}before", SOON), "no replication");
+    ts_equal(pre_stop(standby), 0);
+    check_output("nothing to do");
+    ts_equal(post_start(standby), 0);
+    ts_equal(pre_stop(own), 1);
+    check_output("has replicas");
+    expect_no_pause(own);
+    start_again(own);
+    expect_no_proof(own, "no clean stop");
+}
+
+static void a_server_that_was_a_replica_is_no_proof(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(pre_stop(own), 0);
+    start_again(own);
+    ts_command(own, "REPLICAOF 127.0.0.1 %d", ts_server_port(server));
+    ts_server_pause(server);
+    ts_command(own, "REPLICAOF NO ONE");
+    ts_server_resume(server);
+    expect_no_proof(own, "has been a replica");
+}
+
+/* The file's first line ends with the clock's offset and the end of the pause. */
+static void damaged_or_outdated_files_are_no_proof(void **state)
+{
+    static const char *const edits[][2] = {
+        {"1s/ [0-9]* \\([0-9]*\\)$/ 1700000000000000000 \\1/", "clock was set"},
+        {"1s/ [0-9]*$/ 1/", "more than 30 s"},
+        {"2d", "not valid"},
+        {"s/$/\\r/", "not valid"},
+        {"2s/:0$/:/", "not valid"},
+        {"1s/state-1/state-2/", "not valid"},
+    };
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    for (size_t i = 0; i < sizeof edits / sizeof *edits; i++) {
+        ts_check(vouches(NULL), "%s", output);
+        ts_equal(pre_stop(own), 0);
+        ts_equal(run_with((const char *[]){"sed", "-i", edits[i][0], state_path(own, "stopped"), NULL}), 0);
+        start_again(own);
+        expect_no_proof(own, edits[i][1]);
+    }
+}
+
+static void several_prefixes_and_databases(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    char url[128];
+    (void)state;
+
+    snprintf(url, sizeof url, "%s/3", ts_server_url(own));
+    ts_equal(client("trust", "--vouch", "--yes", "--urls", url, "--prefix", "app:"), 0);
+    ts_equal(client("trust", "--vouch", "--yes", "--prefix", ""), 0);
+    ts_equal(run_hook("ExecStop", own, ts_server_url(own), "3:app: 0: 2:unused:"), 1);
+    start_again(own);
+    ts_equal(run_hook("ExecStartPost", own, ts_server_url(own), "2:unused: 0: 3:app:"), 1);
+    check_output("unused:redlatch-trust starts a grace period");
+    expect_no_grace_period();
+    ts_equal(client("lock", "-n", "--ttl", "1h", "--urls", url, "--prefix", "app:", "x"), 0);
+    ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "", "x"), 0);
+}
+
+static void a_denied_command_is_no_proof(void **state)
+{
+    static const char *const denied[] = {"-multi", "-exec", "-client", "-set", "-get", "-info", "-eval", "-del"};
+    ts_server *own = used_server(SAVING, "--user", "tool", "on", ">secret", "~*", "+@all");
+    char url[128], more[PATH_MAX + 16];
+    (void)state;
+
+    snprintf(url, sizeof url, "redis://tool:secret@127.0.0.1:%d", ts_server_port(own));
+    for (size_t i = 0; i < sizeof denied / sizeof *denied; i++) {
+        ts_check(vouches(NULL), "%s", output);
+        snprintf(more, sizeof more, "%s/state", ts_server_dir(own));
+        ts_command(own, "ACL SETUSER tool +@all %s", denied[i]);
+        setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe)
+        output_with("pre-stop", "--state", more);
+        ts_equal(output_end, i < 6 ? 69 : 0);
+        ts_check(!strstr(output, "secret"), "it says: %s", output);
+        if (output_end)
+            expect_no_pause(own);
+        ts_server_restart(own);
+        ts_command(own, "ACL SETUSER tool +@all %s", denied[i]);
+        ts_check(run_tool("post-start", "--state", more) != 0, "%s has gone unnoticed", denied[i]);
+        setenv("REDLATCH_URLS", ts_server_url(own), 1); // NOLINT(concurrency-mt-unsafe)
+        expect_refusal("never-used");
+    }
+}
+
+static void a_unix_socket_with_a_password(void **state)
+{
+    ts_server *own = ts_server_start_with(
+        &(ts_server_options){.args = (const char *[]){SAVING, "--requirepass", "secret", NULL}, .unix_socket = true});
+    char url[PATH_MAX], path[PATH_MAX];
+    (void)state;
+
+    snprintf(url, sizeof url, "unix://:secret@%s", ts_server_path(own));
+    snprintf(path, sizeof path, "%s/state", ts_server_dir(own));
+    use_servers(url);
+    ts_equal(run_tool("pre-stop", "--state", path), 0);
+    ts_server_restart(own);
+    ts_equal(run_tool("post-start", "--state", path), 0);
+    expect_no_grace_period();
+}
+
+static void mistakes_do_no_harm(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    char path[PATH_MAX], two[256];
+    (void)state;
+
+    ts_command(own, "SAVE");
+    snprintf(path, sizeof path, "%s/dump.rdb", ts_server_dir(own));
+    ts_equal(run_tool("pre-stop", "--state", path), 78);
+    ts_equal(run_tool("post-start", "--state", path), 1);
+    copy_file(own, "dump.rdb", "still-there");
+    ts_equal(run_tool("pre-stop", "--state", "/nonexistent/state"), 71);
+    ts_equal(run_tool("pre-stop"), 64);
+    snprintf(path, sizeof path, "%s/state", ts_server_dir(own));
+    snprintf(two, sizeof two, "%s,%s", ts_server_url(own), ts_server_url(server));
+    ts_equal(run_tool("pre-stop", "--state", path, "no-database"), 64);
+    ts_equal(run_tool("pre-stop", "--state", path, "--urls", two), 78);
+    ts_equal(run_tool("pre-stop", "--state", path, "--trust", "all"), 78);
+    expect_no_pause(own);
+    expect_no_grace_period();
+    ts_server_pause(own);
+    int64_t begun = ts_mono_ms();
+    ts_equal(run_tool("pre-stop", "--state", path, "--node-timeout", "1m"), 69);
+    ts_between(ts_mono_ms() - begun, 2000, 2500 + ts_held_up_ms());
+}
+
+static int skip_old_servers(void **state)
+{
+    start_server(state);
+    if (!can_pause_writes(server))
+        ts_skip_program("the server cannot pause only writes");
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ts_test(a_restart_with_a_snapshot_resumes),
+        ts_test(a_restart_with_an_append_only_file_resumes),
+        ts_test(a_client_that_came_first_resumes),
+        ts_test(writes_wait_after_the_marker),
+        ts_test(an_older_snapshot_is_no_proof),
+        ts_test(a_flush_is_no_proof),
+        ts_test(a_state_file_serves_once),
+        ts_test(a_start_without_the_tool_uses_the_file_up),
+        ts_test(an_unnoticed_crash_is_not_forgotten),
+        ts_test(an_earlier_grace_period_runs_on),
+        ts_test(a_mark_is_revoked),
+        ts_test(a_replica_could_take_the_address),
+        ts_test(a_server_that_was_a_replica_is_no_proof),
+        ts_test(damaged_or_outdated_files_are_no_proof),
+        ts_test(several_prefixes_and_databases),
+        ts_test(a_denied_command_is_no_proof),
+        ts_test(a_unix_socket_with_a_password),
+        ts_test(mistakes_do_no_harm),
+    };
+
+    ts_need_server();
+    return ts_run_spread(4, "pre_stop", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: MIT */
+/* maintenance.h - what pre-stop, post-start and handover share. Only they use a private entry of the library. */
+#ifndef TOOL_MAINTENANCE_H
+#define TOOL_MAINTENANCE_H
+
+#include "api/maintenance.h"
+
+enum { EXIT_GRACE_PERIOD = 1 };
+
+/* Runs a step with the tool's client, and returns the exit status. */
+int maintenance_run(rl_client *client, enum rli_maintenance_step step, struct rli_maintenance *m);
+
+#endif
