@@ -13,7 +13,7 @@
 --#include next_fence
 --#include raise_counters
 
-local MOST_LINES, MOST_ADMITTED, MOST_RESERVED_MS, WINDOW_MS = 1024, 64, 600000, 20
+local MOST_LINES, MOST_RESERVATIONS, MOST_RESERVED_MS, WINDOW_MS = 1024, 32, 600000, 20
 local queue = ARGV[2] == '1' and KEYS[2]
 local counter = queue and 3 or 2
 
@@ -174,6 +174,19 @@ local function is_dead(entry)
   return redis.pcall('PUBSUB', 'NUMSUB').err and tell('0 ' .. string.match(entry, '^%d+ (.*)'), 'next', '') == 0
 end
 
+-- Returns the reservation that ends first, if the list has so many that nobody else is admitted. Waiters thus enter only as
+-- fast as they claim their turns.
+local function backlog(list)
+  local lines, count, first = list.lines, 0, nil
+  for i = 1, #lines do
+    if string.byte(lines[i].who) == 126 then -- "~"
+      count = count + 1
+      if not first or lines[i].ends < first.ends then first = lines[i] end
+    end
+  end
+  return count >= MOST_RESERVATIONS and first or nil
+end
+
 -- Gives each non-exclusive waiter at the front of the queue a reservation, until one does not fit. A free lock is passed to
 -- a writer. `own` is the caller's entry, which needs no message. Returns the first waiter that is left. Nothing that goes
 -- wrong with the queue is an error (S4.9).
@@ -183,7 +196,7 @@ local function admit(list, own)
     local entry, left = living(queue)
     if not entry then return end
     local permits, reserved = permits_of(entry), find(list, reservation_of(entry))
-    local mode = admitted < MOST_ADMITTED and permits and (reserved and reserved.mode or vacancy(list, permits))
+    local mode = permits and (reserved and reserved.mode or not backlog(list) and vacancy(list, permits))
     local listens = not left and entry ~= own
     local heard = not mode and listens and is_dead(entry) and 0 or 1
     if heard > 0 and not permits and not list.writer and not list.lines[1] then
@@ -208,7 +221,7 @@ end
 -- Has the first waiter let its turn go by? Readers are admitted together, so paused ones delay nobody.
 local function is_overdue(list, first)
   local permits = permits_of(first)
-  if permits then return permits > 0 and not list.passed and vacancy(list, permits) end
+  if permits then return permits > 0 and not list.passed and not backlog(list) and vacancy(list, permits) end
   return not list.writer and not list.lines[1]
 end
 
@@ -402,7 +415,7 @@ function operations.wait(entry, _, _, waited, queue_ms, due, _, former)
     return {2, tonumber(mode) or 0}
   end
   store(list)
-  local left, who = describe(list, not vacancy(list, permits) and first_to_end(list, permits) or nil)
+  local left, who = describe(list, not vacancy(list, permits) and first_to_end(list, permits) or backlog(list))
   return {0, left, redis.call('ZRANK', queue, entry) or 0, who}
 end
 

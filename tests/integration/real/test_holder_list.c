@@ -426,6 +426,29 @@ static void a_holder_replaces_a_reservation_in_a_full_list(void **state)
     assert_string_equal(share("extend", "00000000000000000000000000000001/r", "10"), "1");
 }
 
+/* A crowd of readers enters as fast as its members claim their turns, however often the script is called meanwhile. */
+static void admission_stops_at_32_reservations(void **state)
+{
+    const char *script = rli_scripts[RLI_SCRIPT_SHARE].text;
+    redisContext *listener = redisConnect("127.0.0.1", ts_server_port(P1));
+
+    (void)state;
+    freeReplyObject(redisCommand(listener, "SUBSCRIBE wake:live"));
+    for (int i = 100; i < 200; i++) {
+        char entry[MOST_TEXT];
+        snprintf(entry, sizeof entry, "00000%d wake:live\n30000", i);
+        ts_command(P1, "ZADD " QUEUE " %d %s", i, entry);
+    }
+    for (int i = 0; i < 2; i++) {
+        ts_command(P1, "EVAL %s 2 " KEY " " QUEUE " release 1 " THEIRS "/r", script);
+        assert_string_equal(ts_command(P1, "ZCARD " QUEUE), "68");
+    }
+    assert_string_equal(
+        ts_command(P1, "EVAL %s 2 " KEY " " QUEUE " take 1 " MINE "/r 30000 %s", script, "00000100 wake:live\n30000"), "OK");
+    assert_string_equal(ts_command(P1, "ZCARD " QUEUE), "67");
+    redisFree(listener);
+}
+
 /* D5: to the exclusive scripts a list is another's lock, unless it has only reservations. */
 static void exclusive_scripts_replace_only_reservations(void **state)
 {
@@ -447,6 +470,7 @@ int main(void)
         REAL_TEST(a_key_that_outlives_its_latest_end_stays_readable),
         REAL_TEST(a_failed_write_shortens_nothing),
         REAL_TEST(a_holder_replaces_a_reservation_in_a_full_list),
+        REAL_TEST(admission_stops_at_32_reservations),
         REAL_TEST(exclusive_scripts_replace_only_reservations),
     };
     return REAL_RUN("holder_list", tests);
