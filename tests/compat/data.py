@@ -178,6 +178,27 @@ def sentinel_canaries(old, new):
         check_canaries(old, new, servers)
 
 
+def check_placeholders(old, new, cluster):
+    """The release takes a placeholder (T13) for a data loss, on its own shard and on the others."""
+
+    def tries(version, name):
+        return version.tool(cluster, "run", "-n", "-t", "600s", name, "true").returncode
+
+    def placeholders():
+        return sum(value.strip() == "lost" for value in cluster.canaries().values())
+
+    def flush(*shards):
+        for shard in shards:
+            output("redis-cli", "-s", cluster.sockets[shard], "FLUSHALL")
+
+    new.tool_output(cluster, "trust", "--vouch", "-y")
+    flush(1, 2)
+    eventually(lambda: tries(new, "{b}job") == 0 and placeholders() == 2, "two placeholders")
+    flush(0)
+    expect_equal(tries(old, "{b}job"), 75, "the release on an empty shard beside placeholders")
+    expect_equal(tries(old, "{a}job"), 75, "the release on a shard with a placeholder")
+
+
 def cluster_canaries(old, new):
     """Each shard has a canary under a key of its own. A hash tag in the prefix changes these keys."""
     needs_0_3(old, "Cluster URLs")
@@ -185,6 +206,7 @@ def cluster_canaries(old, new):
         for prefix in ("rl:", "{app}:"):
             servers.command("FLUSHALL")
             check_canaries(old, new, servers, prefix)
+        check_placeholders(old, new, servers)
 
 
 @with_one_server_and_three
