@@ -29,6 +29,7 @@ static int reload_tls(struct rli_client *client, const rl_tls *theirs)
         return rc;
     struct rli_call call = rli_enter(client);
     rli_tls_context_renew(client->env.tls, fresh);
+    rli_servers_end_backoff(&client->engine.servers);
     return rli_leave(&call, RL_OK);
 }
 

@@ -112,6 +112,12 @@ rli_instant rli_node_backs_off_until(const struct rli_node *node)
     return rli_node_backs_off(node, node->needed);
 }
 
+void rli_node_end_backoff(struct rli_node *node)
+{
+    node->backoff = 0;
+    node->backoff_until = RLI_GONE;
+}
+
 bool rli_node_backing_off(const struct rli_node *node, rli_instant now)
 {
     return node->state == RLI_NODE_OFF && now < rli_node_backs_off_until(node);

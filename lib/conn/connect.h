@@ -20,6 +20,7 @@ void rli_node_reconnect(struct rli_node *node, rli_instant now); /* if that time
 rli_instant rli_node_backs_off(const struct rli_node *node, bool needed);
 rli_instant rli_node_backs_off_until(const struct rli_node *node);
 bool rli_node_backing_off(const struct rli_node *node, rli_instant now);
+void rli_node_end_backoff(struct rli_node *node); /* The cause of its last failure may be gone. */
 
 /* ---- Events from the driver ------------------------------------------------------------------ */
 

@@ -205,8 +205,8 @@ static void enrol_bare(struct rli_node *node, rli_instant now)
 
 void rli_node_new_login(struct rli_node *node, rli_instant now)
 {
-    node->backoff = 0; /* it may have been the old ones that were refused */
-    node->backoff_until = node->trust.retry_at = RLI_GONE;
+    rli_node_end_backoff(node);
+    node->trust.retry_at = RLI_GONE;
     rli_out_wipe(&node->out);
     if (node->state == RLI_NODE_GREETING)
         rli_node_greet_again(node, now);

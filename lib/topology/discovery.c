@@ -586,6 +586,19 @@ static bool write_canaries(struct rli_discovery *d, rli_instant now)
 
 /* ---- Acting on a poll ------------------------------------------------------------------------ */
 
+/* A shard that has timed out would count as down until a lock is taken on it, which may be never. Its answer to a later poll
+ * shows that it had only stalled. */
+static void forget_stalls(struct rli_discovery *d)
+{
+    for (uint32_t i = 0; i < d->shard_count; i++) {
+        struct rli_node *node = d->shards[i]->node;
+
+        if (node->state == RLI_NODE_OFF && node->backoff && node->failure.sys_errno == ETIMEDOUT &&
+            node->backoff_until < d->sources.started && rli_sources_heard_from(&d->sources, &d->shards[i]->primary))
+            rli_node_end_backoff(node);
+    }
+}
+
 static void update(struct rli_sources *sources, rli_instant now)
 {
     struct rli_discovery *d = (struct rli_discovery *)sources;
@@ -596,6 +609,7 @@ static void update(struct rli_sources *sources, rli_instant now)
         d->unrouted->backoff = sources->tally.served ? 0 : retry_pause;
     if (news.majority)
         adopt(d, now);
+    forget_stalls(d);
     rli_placeholders_spread(sources, d->shards, d->shard_count, now);
     canary_waits = write_canaries(d, now);
     release_held(d, news, now);

@@ -291,3 +291,9 @@ rli_instant rli_servers_reconnect_at(const struct rli_servers *servers)
         at = rli_min(at, rli_node_reconnect_at(servers->nodes[i]));
     return at;
 }
+
+void rli_servers_end_backoff(struct rli_servers *servers)
+{
+    for (uint32_t i = 0; i < servers->count; i++)
+        rli_node_end_backoff(servers->nodes[i]);
+}

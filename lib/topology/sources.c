@@ -317,6 +317,13 @@ void rli_sources_want(struct rli_sources *sources, rli_instant now)
     rli_sources_tick(sources, now);
 }
 
+bool rli_sources_heard_from(struct rli_sources *sources, const struct rli_primary *primary)
+{
+    const struct rli_source *source = find(sources, primary);
+
+    return source && source->answered_in == sources->poll;
+}
+
 static void ignore_reply(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply, rli_instant now)
 {
     (void)node, (void)request, (void)reply, (void)now;

@@ -93,6 +93,9 @@ struct rli_poll_news rli_sources_advance(struct rli_sources *sources, bool for_c
 /* Does an answer to the last poll give this very address for the primary? */
 bool rli_sources_announce(const struct rli_sources *sources, const struct rli_primary *primary);
 
+/* Has this primary of a cluster answered the last poll itself? */
+bool rli_sources_heard_from(struct rli_sources *sources, const struct rli_primary *primary);
+
 /* Sends a command to a cluster's primary over the connection that polls it, and ignores the reply. Returns false if that
  * connection is not ready, or has not answered the last such command. */
 bool rli_sources_send(struct rli_sources *sources, const struct rli_primary *primary, const struct rli_command *command,

@@ -176,7 +176,8 @@ static void certificates_can_be_read_anew(void **state)
     rl_tls tls = {.size = sizeof tls, .ca_file = cert_path("other_ca", "crt")};
     rl_options options = secured(&tls);
     rl_client *client = client_with(good.url, &options);
-    ts_equal(refused(client, "one", LONG, 0, NULL), RL_E_NO_QUORUM);
+    for (int i = 0; i < 10; i++) /* The client backs off, which must not keep it from trying the new files. */
+        ts_equal(refused(client, "one", LONG, 0, NULL), RL_E_NO_QUORUM);
     tls.ca_file = cert_path("no_such", "crt");
     ts_equal(rl_client_reload_tls(client, &tls), RL_E_INVALID);
     tls.ca_file = cert_path("ca", "crt");
