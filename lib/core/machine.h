@@ -113,6 +113,7 @@ struct rli_input {
     uint32_t queueable; /* nodes that may keep a queue for us now */
     uint32_t mute;      /* ... but could not wake us */
     bool behind;        /* others of this client wait for the lock, too, and stand before us */
+    bool busy_ahead;    /* ... the first of whom has found it busy */
     bool alone;         /* RLI_CALLED: the line is no more */
     uint16_t permit;    /* RLI_GO: the permit that is reserved for us */
     enum rli_word word;
@@ -122,6 +123,8 @@ struct rli_actions {
     bool leave;         /* give up our place */
     bool line_up;       /* stand in line, behind the others of this client */
     bool split;         /* some nodes granted the attempt, but too few: this is only to be counted */
+    bool conclusive;    /* the verdict is that of the current request's answers */
+    bool adopts;        /* the verdict has become RL_BUSY without an answer for the report */
     bool continues;     /* the fresh token below continues an attempt, and is not counted as a new one */
     uint32_t clean;     /* release the current attempt's token on these nodes ... */
     bool keep;          /* ... but where our place is, the lock stays reserved for us */

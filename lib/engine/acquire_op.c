@@ -19,6 +19,31 @@ static bool may_need_a_queue(const struct rli_op *op, const struct rli_input *in
     return w->settings.enabled && !first && !granted;
 }
 
+RLI_COLD static void describe_queue(const struct rli_op *op, struct rli_input *in, rli_instant now)
+{
+    const struct rli_op *first = op->machine.acquire.waiter.settings.multi ? NULL : rli_queue_first_in_line(op);
+
+    in->queueable = rli_queue_keepers(op, now);
+    in->mute = rli_queue_mute_nodes(op);
+    in->behind = first && first != op;
+    in->busy_ahead = in->behind && first->machine.acquire.verdict == RL_BUSY;
+}
+
+/* The report of a failure shows the answers that gave the verdict (S11.8), so they are kept while later requests say nothing. */
+static void keep_evidence(struct rli_op *op, struct rli_actions *a)
+{
+    const struct rli_lock_waiter *w = &op->machine.acquire.waiter;
+
+    if (a->adopts) /* The queue's server would have told us the same. */
+        rli_result_clear(&op->results[w->settings.order[0]], RL_NODE_HELD_BY_OTHER);
+    if (a->adopts || a->conclusive)
+        op->conclusive = true;
+    if (a->send && !rli_queue_asks_aside(op, a->kind)) {
+        a->keep_results = op->conclusive;
+        op->conclusive = false;
+    }
+}
+
 static void count_attempt(struct rli_op *op, rli_instant now)
 {
     rl_log_record *record = rli_note(op->lock, RL_LOG_ATTEMPT, now);
@@ -39,14 +64,15 @@ RLI_COLD static void note_dispute(struct rli_op *op)
         rli_result_say(&op->results[node], RLI_DESIGNATION_DISPUTE, op->engine->voters[node].url);
 }
 
-/* Takes the operation out of this client's line for the lock, and lets the next waiter make the queue entry. After a failure that
- * no holder caused, all waiters try by themselves. The loop also serves those that leave the line meanwhile. */
+/* Takes the operation out of this client's line for the lock, and lets the next waiter make the queue entry. Unless this one
+ * has won an exclusive lock or found it busy, all waiters try by themselves. The loop also serves those that leave the line meanwhile. */
 RLI_COLD static void leave_line(struct rli_op *op, int status, rli_instant now)
 {
-    struct rli_crowds *crowds = &op->engine->crowds;
-    bool alone;
+    const struct rli_acquire *m = &op->machine.acquire;
+    struct rli_crowds *crowds = rli_queue_crowds(op);
+    bool alone = !m->waiter.settings.shared && status != RL_OK && (status == RL_CANCELED ? m->verdict : status) != RL_BUSY;
 
-    rli_crowd_leave(crowds, &op->line, status != RL_OK && status != RL_BUSY && status != RL_CANCELED && status != RLI_UNDECIDED);
+    rli_crowd_leave(crowds, &op->line, alone);
     if (crowds->calling)
         return;
     crowds->calling = true;
@@ -121,13 +147,13 @@ static void prepare_request(struct rli_op *op, struct rli_actions *a, rli_instan
 
 RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_input *in, struct rli_actions *out)
 {
-    if (may_need_a_queue(op, in)) {
-        in->queueable = rli_queue_keepers(op, now);
-        in->mute = rli_queue_mute_nodes(op->engine);
-        in->behind = rli_queue_is_behind(op);
-    }
+    if (may_need_a_queue(op, in))
+        describe_queue(op, in, now);
     rli_acquire_step(&op->machine.acquire, now, in, out);
-    out->keep_results = op->machine.acquire.verdict != RLI_UNDECIDED;
+    if (!out->finished || out->status != RL_OK)
+        keep_evidence(op, out);
+    else if (in->event == RLI_TOLD) /* A release has handed the lock over. */
+        rli_result_clear(&op->results[in->node], RL_NODE_YES);
     if (out->unqueued)
         rli_queue_note_pollers(op, now);
     if (out->stale)
@@ -163,10 +189,11 @@ RLI_HOT static void acquire_waits(struct rli_op *op, rli_instant now)
 /* A server that two URLs lead to has refused our lock and then deleted it, or has granted it and no longer has it. */
 static bool is_duplicate(const struct rli_op *op, uint32_t node, int outcome)
 {
+    const struct rli_duplicates *d = &op->machine.acquire.duplicates;
     int vote = op->results[node].outcome;
 
-    return (vote == RL_NODE_HELD_BY_OTHER && outcome == RL_NODE_YES) ||
-           ((vote == RL_NODE_YES || vote == RL_NODE_PENDING) && outcome == RL_NODE_ABSENT && op->machine.acquire.duplicates.found);
+    return (d->testing && d->suspects & rli_bit(node) && outcome == RL_NODE_YES) ||
+           ((vote == RL_NODE_YES || vote == RL_NODE_PENDING) && outcome == RL_NODE_ABSENT && d->found);
 }
 
 static void note_duplicate(struct rli_op *op, uint32_t node)
@@ -200,7 +227,6 @@ RLI_HOT static void acquire_start(struct rli_op *op, rli_instant now)
     rli_queue_prepare(op, now);
 }
 
-/* The report is that of the attempt that gave the verdict (S11.8), not of one that the deadline has cut short. */
 RLI_COLD static void restore_results(struct rli_op *op)
 {
     uint32_t nodes = op->engine->env->terms.nodes;
@@ -216,7 +242,7 @@ RLI_HOT static void acquire_finish(struct rli_op *op, int status, rli_instant no
         op->lock->state = RLI_LOCK_HELD;
     }
     rli_keep_look(&op->engine->keep, op->lock, now);
-    if (op->machine.acquire.cut_short && status != RL_CANCELED)
+    if (op->has_former && !op->conclusive && status == op->machine.acquire.verdict)
         restore_results(op);
     if (op->line.crowd)
         leave_line(op, status, now);
@@ -292,9 +318,20 @@ void rli_acquire_op_set_terms(struct rli_op *op, const struct rli_terms *terms)
     op->machine.acquire.terms = terms;
 }
 
-bool rli_acquire_op_may_wait(const struct rli_op *op)
+static bool names_holder(const struct rli_op *op)
 {
-    return op->type == RLI_OP_ACQUIRE && op->machine.acquire.wait;
+    for (uint32_t i = 0; i < op->engine->env->terms.nodes; i++)
+        if (op->results[i].holder)
+            return true;
+    return false;
+}
+
+const struct rli_result *rli_acquire_op_results(const struct rli_op *op, int status)
+{
+    bool may_have_lined_up = op->type == RLI_OP_ACQUIRE && status == RL_BUSY && op->machine.acquire.wait;
+    const struct rli_op *first = may_have_lined_up && !names_holder(op) ? rli_queue_first_in_line(op) : NULL;
+
+    return first && first->conclusive && names_holder(first) ? first->results : op->results;
 }
 
 bool rli_acquire_op_is_voting(const struct rli_op *op)

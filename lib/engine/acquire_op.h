@@ -11,8 +11,9 @@ struct rli_op *rli_op_new_acquire(struct rli_engine *engine, rl_lock *lock, cons
 /* Makes the acquisition use these options instead of the client's. Call it before the start. */
 void rli_acquire_op_set_terms(struct rli_op *op, const struct rli_terms *terms);
 
-/* Is the operation an acquisition that may wait? */
-bool rli_acquire_op_may_wait(const struct rli_op *op);
+/* Returns the results to report for any operation. An acquisition that waited in line gets those of the client's first waiter for the
+ * lock, which was told who holds it. */
+const struct rli_result *rli_acquire_op_results(const struct rli_op *op, int status);
 
 /* Does an attempt await the servers' votes? */
 bool rli_acquire_op_is_voting(const struct rli_op *op);

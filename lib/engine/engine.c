@@ -140,6 +140,7 @@ void rli_engine_free(struct rli_engine *engine)
     rli_heap_free(&engine->timers);
     rli_tickets_free(&engine->tickets);
     rli_crowds_free(&engine->crowds);
+    rli_crowds_free(&engine->shared_crowds);
     rli_free(engine->debts);
     engine->voters = NULL;
 }

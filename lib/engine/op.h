@@ -55,6 +55,7 @@ struct rli_op {
     bool no_wait;               /* at its deadline, requests that were sent stay pending */
     bool finished;
     bool has_former; /* the second half of `results` is in use */
+    bool conclusive; /* acquire: the first half gave the verdict */
     bool sent_off;   /* callback front: a turn of the loop has sent what it began with */
     rli_span grace;  /* ... and so much later than it was begun: it has that much more time */
     rli_instant begun;
@@ -113,7 +114,8 @@ struct rli_engine { /* what the operations of a client work with; the functions 
     struct rli_keep keep;
     struct rli_tickets tickets;
     struct rli_heat heat;
-    struct rli_crowds crowds;
+    struct rli_crowds crowds;          /* waiters for exclusive locks */
+    struct rli_crowds shared_crowds;   /* waiters for read locks and permits, each with a queue entry of its own */
     uint64_t identities[RL_MAX_NODES]; /* of the nodes' servers, the same in every client ... */
     uint8_t queue_order[RL_MAX_NODES]; /* ... and the nodes sorted by them: the first that is able keeps the queues */
     uint32_t queueless;                /* nodes that have refused to keep a queue on their present connection */

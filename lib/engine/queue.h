@@ -16,8 +16,8 @@ void rli_queue_give_back(struct rli_engine *engine, const rl_lock *lock, rli_ins
 /* Nodes that may keep a queue for us now. */
 RLI_COLD uint32_t rli_queue_keepers(const struct rli_op *op, rli_instant now);
 
-/* Nodes whose connection is made, but cannot listen. */
-RLI_COLD uint32_t rli_queue_mute_nodes(const struct rli_engine *engine);
+/* Nodes whose connection for the lock is made, but cannot listen. */
+RLI_COLD uint32_t rli_queue_mute_nodes(const struct rli_op *op);
 
 /* All clients have to choose the same server for the queues, in whatever order and by whatever names they list the servers. So the nodes are
  * sorted by their run ids. Those that have not told theirs come last, sorted by their addresses. */
@@ -35,8 +35,10 @@ bool rli_queue_asks_aside(const struct rli_op *op, enum rli_kind kind);
 /* A new place is asked for on the node that the machine has chosen; false: out of memory. */
 RLI_COLD bool rli_queue_enter(struct rli_op *op, rli_instant now);
 
-/* Do others of this client wait for the lock, and stand before it? Then it stands in line with them. */
-RLI_COLD bool rli_queue_is_behind(const struct rli_op *op);
+/* This client's waiters for one lock stand in line. Returns the lines for the operation's type of lock, or the first waiter for its
+ * lock, which may be NULL. */
+struct rli_crowds *rli_queue_crowds(const struct rli_op *op);
+struct rli_op *rli_queue_first_in_line(const struct rli_op *op);
 RLI_COLD void rli_queue_line_up(struct rli_op *op);
 
 /* The round is by right of the operation's place. */

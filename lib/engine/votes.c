@@ -424,11 +424,8 @@ static void told(void *owner, uint32_t node, const struct rli_message *message, 
     if (!op || op->ticket->node != node || !rli_queue_knows(op, message))
         return;
     if (word == RLI_YOURS) {
-        struct rli_answer given = rli_answer_lost(RL_NODE_YES, 0);
         rli_queue_was_given(op, now);
-        if (rli_queue_is_proved(op, message))
-            rli_op_note(op, node, &given);
-        else
+        if (!rli_queue_is_proved(op, message))
             word = RLI_GO; /* to ask for it */
     }
     engine->env->counts.wakeups[word]++;

@@ -119,9 +119,5 @@ void rli_mutex_build(struct rli_command *command, enum rli_kind kind, const stru
         rli_arg_word(command, subject->canary);
 }
 
-const struct rli_lock_type rli_mutex = {.build = rli_mutex_build,
-                                        .begin_batch = rli_command_renew,
-                                        .hands_over = true,
-                                        .proves = true,
-                                        .lines_up = true,
-                                        .shortens = true};
+const struct rli_lock_type rli_mutex = {
+    .build = rli_mutex_build, .begin_batch = rli_command_renew, .hands_over = true, .proves = true, .shortens = true};

@@ -8,6 +8,7 @@
 #include "sim_topology.h"
 #include "sim_wait.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,7 +58,12 @@ struct slot { /* one thing a user does */
     int64_t acquired, touched; /* by the client's clock */
     true_time granted_at;      /* when its lock was handed over */
     true_time overtaken_at;    /* when another was granted its lock during its lease; 0 = never */
-    int64_t stood_seen;        /* client's `stood` when its lock was last seen to be held */
+    int64_t last_attempt;      /* when its acquisition last began an attempt, by the client's clock */
+    uint64_t seed;             /* of its backoff at that time: it changes with each pause */
+    int verdict_before;        /* the result of the attempt before the last */
+    int64_t decided_at;        /* when its result was decided */
+    void (*on_done)(struct rli_op *op);
+    int64_t stood_seen; /* client's `stood` when its lock was last seen to be held */
 };
 
 struct client {
@@ -835,10 +841,65 @@ static void ask_to_keep(struct slot *slot, rl_request *request)
     }
 }
 
+static void on_attempt(struct rli_op *op)
+{
+    struct slot *slot = op->async.user_data;
+
+    slot->last_attempt = clients[slot->client].saw;
+    slot->verdict_before = op->machine.acquire.verdict;
+    slot->seed = op->machine.acquire.backoff.seed;
+}
+
+static void on_decided(struct rli_op *op)
+{
+    struct slot *slot = op->async.user_data;
+
+    slot->decided_at = clients[slot->client].saw;
+    slot->on_done(op);
+}
+
+/* The public API does not tell when attempts begin and end. */
+static void watch_attempts(struct slot *slot)
+{
+    struct rli_op *op = (struct rli_op *)slot->op;
+
+    slot->verdict_before = RLI_UNDECIDED;
+    slot->on_done = op->done;
+    op->done = on_decided;
+    op->attempted = on_attempt;
+}
+
+static bool only_timed_out(const rl_report *report)
+{
+    rl_node_result result = {.size = sizeof result};
+
+    for (size_t i = 0; rl_report_node(report, i, &result) == RL_OK; i++)
+        if (result.outcome != RL_NODE_PENDING && result.sys_errno != ETIMEDOUT)
+            return false;
+    return true;
+}
+
+/* A result names the state that the call saw (S4.2, S11.8). */
+static void check_result(const struct slot *slot, int status, const rl_report *report)
+{
+    const struct client *client = &clients[slot->client];
+    const struct rli_acquire *m = &((const struct rli_op *)slot->op)->machine.acquire;
+    bool last_moment = m->attempt.deadline - slot->last_attempt < client->options.node_timeout_ms * MS;
+    char line[160];
+
+    rl_report_format(report, line, sizeof line);
+    if (status == RL_BUSY && !count_outcomes(report, RL_NODE_HELD_BY_OTHER) && !count_outcomes(report, RL_NODE_GRACE))
+        violated("client %d: busy, without a holder or a grace period: %s", slot->client, line);
+    if (status == RL_E_NO_QUORUM && slot->verdict_before == RL_BUSY && last_moment && only_timed_out(report) &&
+        slot->decided_at >= m->attempt.deadline && slot->seed == m->backoff.seed)
+        violated("client %d: the deadline has turned a busy lock into an outage: %s", slot->client, line);
+}
+
 static void on_acquired(int status, rl_lock *lock, const rl_report *report, void *user_data)
 {
     struct slot *slot = user_data;
 
+    check_result(slot, status, report);
     wait_ends(number(slot), lock);
     clients[slot->client].seen.acquires[rli_result_of(status, slot->waits)]++;
     if ((status == RL_OK) != (lock != NULL) || rl_report_count(report) != (size_t)nature.servers)
@@ -988,11 +1049,13 @@ static void acquire(struct slot *slot)
     begins(slot, request.wait_ms == RL_FOREVER ? -1 : longest * MS);
     rc = count > 1 ? rl_async_acquire_all(client->async, names, NULL, count, &request, on_acquired, slot, &slot->op)
                    : rl_async_acquire(client->async, &request, on_acquired, slot, &slot->op);
-    if (rc != RL_OK)
+    if (rc != RL_OK) {
         violated("an acquisition was refused");
-    else
-        wait_begins(number(slot), slot->names, slot->mode, request.wait_ms,
-                    ((const struct rli_op *)slot->op)->machine.acquire.waiter.settings.contended);
+        return;
+    }
+    watch_attempts(slot);
+    wait_begins(number(slot), slot->names, slot->mode, request.wait_ms,
+                ((const struct rli_op *)slot->op)->machine.acquire.waiter.settings.contended);
     if (nature.calm)
         return;
     if (request.wait_ms == RL_FOREVER) /* to cancel it */

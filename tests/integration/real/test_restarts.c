@@ -282,6 +282,47 @@ static void a_check_of_a_distant_server_names_the_timeout(void **state)
     rl_report_free(report);
 }
 
+/* Waits whose last attempt has less than a round trip must all end with this status, and with a report that has these words. */
+static void check_short_waits(rl_client *client, int status, const char *words)
+{
+    rl_request request = {.size = sizeof request, .name = "job", .name_len = 3, .ttl_ms = VERY_LONG, .wait_ms = 600};
+    rl_report *report = new_report();
+    char line[400];
+
+    for (int seen = 0, starved = 0; seen < 3;) {
+        int64_t held_up = ts_held_up_ms();
+        rl_lock *lock;
+        int rc = rl_acquire_with(client, &request, report, &lock);
+        rl_report_format(report, line, sizeof line);
+        if (rc == status && strstr(line, words))
+            seen++;
+        else /* Only a starved machine may use up a whole node timeout. */
+            ts_check(ts_held_up_ms() - held_up > 400 && starved++ < 10, "%s: %s", rl_strstatus(rc), line);
+    }
+    rl_report_free(report);
+}
+
+/* S4.2 */
+static void the_deadline_does_not_change_the_result(void **state)
+{
+    rl_options options = options_with(500, 300);
+    ts_proxy *proxy = ts_proxy_to(P1);
+    (void)state;
+
+    options.trust = RL_TRUST_STRICT;
+    options.retry_max_ms = 20;
+    rl_client *client = client_with(ts_proxy_url(proxy), &options);
+    ts_proxy_delay(proxy, TS_DOWN, 15);
+    check_short_waits(client, RL_BUSY, rl_stroutcome(RL_NODE_GRACE));
+    rl_client *direct = trusting(ts_server_url(P1), RL_TRUST_STRICT);
+    ts_equal(rl_client_vouch(direct, NULL), RL_OK);
+    rl_client_free(direct);
+    ts_proxy_answer(proxy, "SET", -1, "-READONLY You can't write against a read only replica.\r\n");
+    check_short_waits(client, RL_E_NO_QUORUM, "READONLY");
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
 static void *wait_for_job(void *client)
 {
     rl_lock *lock;
@@ -340,6 +381,7 @@ int main(void)
         REAL_TEST(time_is_refused_in_scripts),
         REAL_TEST(a_replica_says_readonly),
         REAL_TEST(a_check_of_a_distant_server_names_the_timeout),
+        REAL_TEST(the_deadline_does_not_change_the_result),
         REAL_TEST(a_cluster_gets_no_direct_hand_over),
     };
     return REAL_RUN_SPREAD(3, "restarts", tests);

@@ -555,6 +555,32 @@ ON_1_AND_3(the_first_waiter_is_killed_or_paused)
     }
 }
 
+/* S4.15: the lock has room for the waiters behind the writer, so no release will wake them. They must not sit out check_ms, even
+ * if the one that watches for their client gives up. */
+ON_1_AND_3(a_dead_writer_does_not_keep_others_out)
+{
+    for (int mode = READER; mode <= 3; mode += 4) {
+        struct job job = {nodes, WRITER, unhurried()};
+        struct waiter impatient, next;
+        rl_client *client = connected_with(urls_of(nodes), job.options);
+        rl_lock *holder = hold_in(client, mode, 10L * LONG);
+        rl_request request = request_in(mode, LONG, 2L * LONG);
+        settle(client);
+        ts_child writer = enqueue_child(job);
+        ts_equal(rl_cancel_new(client, &request.cancel), RL_OK);
+        enqueue_with(&impatient, client, request);
+        enqueue(&next, client, mode);
+        rl_cancel_set(request.cancel);
+        ts_equal(result_of(&impatient), RL_CANCELED);
+        kill_child(&writer);
+        ts_equal(rl_release(served(&next)), RL_OK);
+        ts_equal(rl_release(holder), RL_OK);
+        rl_cancel_free(request.cancel);
+        rl_client_free(client);
+        check_gone(KEY);
+    }
+}
+
 /* The first waiter, in each mode, is canceled or times out. The reader behind it enters as soon as it fits. */
 ON_1_AND_3(the_first_waiter_gives_up)
 {
@@ -1213,6 +1239,7 @@ int main(void)
         REAL_TEST(readers_that_never_wait_do_not_overtake_a_writer),
         REAL_TEST(a_hanging_queue_server_is_passed_over),
         REAL_TEST(the_first_waiter_is_killed_or_paused),
+        REAL_TEST(a_dead_writer_does_not_keep_others_out),
         REAL_TEST(the_first_waiter_gives_up),
         REAL_TEST(a_killed_writer_keeps_no_reader_out),
         REAL_TEST(many_paused_waiters_are_dropped_together),

@@ -168,7 +168,7 @@ static void a_grant_beyond_the_token_never_counts(void **state)
     lose_keys(s0); /* so it can confirm nothing */
     s0->deaf = false;
     settle();
-    assert_int_equal(take(op, NULL), RL_BUSY);
+    assert_int_equal(take(op, NULL), RL_E_NO_QUORUM); /* no server has seen another client */
     pass(100 * MS);
     expect_no_key();
     end();
