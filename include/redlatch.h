@@ -59,10 +59,12 @@ enum rl_status {
     RL_E_UNSUPPORTED = -6, /* this build or these servers cannot do that (rediss:// in a build without TLS, a field of a
                               newer header that is not 0, two URLs that lead to one server, another hiredis) */
     RL_E_CLOSED = -7,      /* the client of this handle was freed */
-    RL_E_FORKED = -8       /* the object was inherited over fork() */
+    RL_E_FORKED = -8,      /* the object was inherited over fork() */
+    RL_E_DEADLOCK = -9     /* the request's owner would wait for ever: release its locks, then start again. Since 0.4 */
 };
 
-#define RL_FOREVER (-1) /* a wait_ms without end */
+#define RL_FOREVER (-1)            /* a wait_ms without end */
+#define RL_OWNER_THREAD UINT64_MAX /* an rl_request.owner: the calling thread. Since 0.4 */
 #define RL_MIN_TTL_MS 10
 #define RL_MAX_TTL_MS INT64_C(31536000000) /* 365 days */
 enum { RL_MAX_NODES = 32, RL_MAX_NAME = 512, RL_MAX_LABEL = 64, RL_MAX_PREFIX = 128 };
@@ -280,6 +282,8 @@ typedef struct rl_request {
      * semaphores" below. Since 0.3. */
     uint32_t shared;  /* 1 = a read lock */
     uint32_t permits; /* 1 .. RL_MAX_PERMITS = take one of this many permits */
+    /* For whom the lock is taken: 0 (default) = nobody, RL_OWNER_THREAD, or any number of yours. See "Owners" below. Since 0.4. */
+    uint64_t owner;
 } rl_request;
 
 /* Writes the defaults into exactly `size` bytes at the pointer (a size of 0, or a NULL pointer, writes nothing). Call the macros:
@@ -388,8 +392,9 @@ RL_API RL_CHECK int rl_acquire_renewed(rl_client *client, const char *name, int6
  *
  * Returns
  *   RL_OK             held until rl_lock_remaining_ms(*ret_lock) <= 0.
- *   RL_BUSY           held by another until the wait ended, or several tried at once and nobody won. Normal: try later. Locks are not
- *                     re-entrant: the report says so where the same client holds the lock.
+ *   RL_BUSY           held by another until the wait ended, or several tried at once and nobody won. Normal: try later. Without an owner,
+ *                     locks are not re-entrant: the report says so where the same client holds the lock.
+ *   RL_E_DEADLOCK, RL_LOST  only with an owner: see "Owners" below.
  *   RL_CANCELED       rl_client_stop was called, or rl_cancel_set for the request's cancel.
  *   RL_E_NO_QUORUM    too few nodes agreed. The report says why; may be tried again.
  *   RL_E_TOO_SLOW     the answers came too late for this ttl.
@@ -518,6 +523,23 @@ RL_API const void *rl_lock_name(const rl_lock *lock, size_t *ret_len);
  * different permits may have equal fencing tokens, so fence the data of each permit separately. Any thread while the handle lives.
  * Since 0.3. */
 RL_API int rl_lock_permit(const rl_lock *lock);
+
+/* ---- Owners ----------------------------------------------------------------------------------------------------------------------
+ * rl_request.owner names one sequential flow of work within a client, such as a thread, a request or a transaction. A second request while
+ * one of the same owner is under way is RL_E_INVALID. Whoever passes handles between threads must use a number, not RL_OWNER_THREAD. Imported
+ * handles have no owner. Since 0.4.
+ *
+ * A request for a name that its owner holds is decided at once, and nothing is sent. An exclusive lock is re-entered by exclusive and read
+ * requests, and a read lock by read requests, even while a writer waits. A permit is never re-entered: the request takes another one.
+ *   RL_OK            a new handle for the same lock: one lease, name, token and fencing token. The request's ttl and limits do not count.
+ *   RL_LOST          the lock is lost. End its handles before you take it again.
+ *   RL_E_TOO_SLOW    less than min_validity_ms of the lease is left.
+ *   RL_E_DEADLOCK    the request could only wait for its owner, as when a reader asks to write, or the owner has all permits.
+ *   RL_E_INVALID     the lock lacks the fencing token or the renewal that the request asks for, or some of the names of rl_acquire_all.
+ *
+ * The handles may end in any order, and the last one ends the lock. Releasing another one sends nothing, and returns RL_OK, or RL_LOST if
+ * the lease is over. Each has its own on_event, but they share rl_lock_lost_fd. rl_lock_stop_renewing and rl_release_after are RL_E_INVALID
+ * while the lock has other handles. Re-entries that succeed, and their releases, are neither counted nor logged. */
 
 /* ---- Holding a lock for longer than one lease ------------------------------------------------------------------------------------
  * With rl_request.renew the library extends the lease by itself after about a third of it, and tries again while that fails. Nodes that

@@ -33,6 +33,7 @@ namespace redlatch
 {
 using ms = std::chrono::milliseconds;
 inline constexpr ms forever{RL_FOREVER};
+inline constexpr std::uint64_t thread_owner = RL_OWNER_THREAD; /* the calling thread as an owner. Since 0.4 */
 
 /* The statuses as std::error_code. */
 inline const std::error_category &category() noexcept
@@ -113,6 +114,11 @@ struct Request : rl_request {
         name_len = what.size();
         ttl_ms = ttl.count();
         wait_ms = wait.count();
+    }
+    /* For an owner, which re-enters its own locks and is told of deadlocks: see rl_request.owner. Since 0.4. */
+    Request(std::string_view what, ms ttl, ms wait, std::uint64_t for_owner) noexcept : Request(what, ttl, wait)
+    {
+        owner = for_owner;
     }
 };
 

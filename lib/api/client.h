@@ -4,6 +4,7 @@
 #define RLI_CLIENT_H
 
 #include "api/held.h"
+#include "api/owners.h"
 #include "api/report.h"
 #include "election/elect.h"
 #include "engine/engine.h"
@@ -29,6 +30,7 @@ struct rli_client {
     pthread_t teller;       /* ... on this thread */
     pthread_cond_t told;
     _Atomic uint32_t watchers; /* ... as do threads inside rl_lock_wait_lost */
+    struct rli_owners owners;
 };
 
 /* Fills *client, which is zeroed. Returns as rl_client_new; nothing to free unless RL_OK. */

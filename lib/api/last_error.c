@@ -30,6 +30,12 @@ void rli_cause_fault(int fault, size_t at)
         snprintf(last.line, LINE_SIZE, "URLs, character %zu: %s", at + 1, rl_strfault(fault));
 }
 
+void rli_cause_text(const char *text)
+{
+    last.has_cause = true;
+    snprintf(last.line, LINE_SIZE, "%s", text);
+}
+
 int rli_conclude_failure(int status)
 {
     char cause[LINE_SIZE];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* lost.c - how the holder of a lock learns that it is over, and what it says about its renewal. For the blocking front there is a
+/* lost.c - how the holder of a lock learns that it is over, stops its renewal or frees its handle. For the blocking front there is a
  * descriptor, set to the end of the validity: it tells the truth whatever the threads of the library are doing. */
-#include "api/client.h"
+#include "api/nested.h"
 #include "os/port.h"
 
 /* The lock's alarm, made when it is first asked for; RL_E_NO_MEMORY. */
@@ -25,7 +25,7 @@ int rl_lock_lost_fd(rl_lock *lock)
     struct rli_call call;
     int rc = !lock || lock->env->on_loop ? RL_E_INVALID : rli_enter_open(rli_client_of(lock), &call);
 
-    return rc ? rc : rli_leave(&call, alarm_of(lock));
+    return rc ? rc : rli_leave(&call, alarm_of(rli_lock_of(lock)));
 }
 
 /* RL_LOST or RL_CANCELED if the lock is over, else RL_OK. An imported one that nobody has extended yet is not over. */
@@ -36,37 +36,42 @@ static int state_of(rl_lock *lock)
     return lock->lost ? RL_LOST : RL_CANCELED;
 }
 
-/* The mutex is free while it waits. */
-static int wait_lost(rl_lock *lock, rli_instant until)
+/* The mutex is free while it waits. The alarm is the lock's, so the end of an alias has to be looked for. */
+static int wait_lost(const rl_lock *handle, rl_lock *lock, rli_instant until)
 {
+    const rli_span look_every = handle == lock ? RLI_NEVER : 100 * RLI_MS;
     int state, alarm;
 
     while ((state = state_of(lock)) == RL_OK && rli_now() < until) {
+        if (handle->state == RLI_LOCK_OVER)
+            return RL_CANCELED;
         alarm = alarm_of(lock);
         if (alarm < 0)
             return alarm;
         pthread_mutex_unlock(&rli_client_of(lock)->mutex);
-        rli_alarm_wait(alarm, until);
+        rli_alarm_wait(alarm, rli_min(until, rli_add(rli_now(), look_every)));
         pthread_mutex_lock(&rli_client_of(lock)->mutex);
     }
     return state;
 }
 
 /* From here on the handle may be ended by another thread: the memory stays. */
-static int watch(rl_lock *lock, rli_instant until)
+static int watch(rl_lock *handle, rli_instant until)
 {
-    struct rli_client *client = rli_client_of(lock);
+    struct rli_client *client = rli_client_of(handle);
+    rl_lock *lock = rli_lock_of(handle);
     int rc = RL_E_NO_MEMORY;
-    struct rli_call call;
-    bool watching;
 
     atomic_fetch_add(&client->watchers, 1);
-    watching = rli_lock_watch(lock);
-    call = rli_enter(client);
-    if (watching) {
-        rc = client->env.closed ? RL_E_CLOSED : wait_lost(lock, until);
+    bool watches_lock = rli_lock_watch(lock), watches_alias = handle != lock && rli_lock_watch(handle);
+    struct rli_call call = rli_enter(client);
+
+    if (watches_lock && (watches_alias || handle == lock))
+        rc = client->env.closed ? RL_E_CLOSED : wait_lost(handle, lock, until);
+    if (watches_alias)
+        rli_lock_unwatch(handle);
+    if (watches_lock)
         rli_lock_unwatch(lock);
-    }
     atomic_fetch_sub(&client->watchers, 1);
     return rli_leave(&call, rc);
 }
@@ -88,12 +93,14 @@ int rl_lock_lost_reason(rl_lock *lock)
     if (!lock || rli_guard_forked(client->env.guard))
         return RL_LOST_NOT;
     call = rli_enter(client);
+    lock = rli_lock_of(lock);
     rli_keep_is_over(&rli_client_of(lock)->engine.keep, lock, rli_now());
     return rli_leave(&call, lock->lost);
 }
 
 int rl_lock_touch(rl_lock *lock)
 {
+    lock = rli_lock_of(lock);
     struct rli_limits *limits = lock ? rli_lock_limits(lock) : NULL;
     rli_instant now;
 
@@ -116,6 +123,27 @@ int rl_lock_stop_renewing(rl_lock *lock)
     if (rli_guard_forked(client->env.guard))
         return RL_E_FORKED;
     call = rli_enter(client);
-    rli_keep_stop(&client->engine.keep, lock, rli_now());
+    if (rli_is_alias(lock) && rli_alias_is_shared(lock))
+        return rli_leave(&call, RL_E_INVALID);
+    rli_keep_stop(&client->engine.keep, rli_lock_of(lock), rli_now());
     return rli_leave(&call, RL_OK);
+}
+
+void rl_lock_free(rl_lock *lock)
+{
+    int ignored;
+
+    if (!lock || rli_guard_forked(lock->env->guard))
+        return;
+    struct rli_call call = rli_enter(rli_client_of(lock));
+
+    if (rli_is_alias(lock))
+        lock = rli_alias_end(lock, &ignored);
+    if (lock) {
+        if (rli_lock_let_go(lock, rli_lock_valid_until(lock))) /* nobody else gets it before then */
+            (void)rli_note(lock, RL_LOG_FREED, rli_now());
+        rli_keep_end(&call.client->engine.keep, lock);
+        rli_client_take_handle(call.client, lock);
+    }
+    rli_leave(&call, RL_OK);
 }

@@ -76,7 +76,7 @@ const char *rl_strhint(int hint)
 
 /* ---- Reports ------------------------------------------------------------------------------------------------------------------------- */
 
-enum { MAX_TEXT = RLI_RESULT_TEXT, MAX_URL = 400, ID_DIGITS = 16 };
+enum { MAX_TEXT = RLI_RESULT_TEXT, MAX_URL = 400, MAX_CAUSE = 4096, ID_DIGITS = 16 };
 
 struct holder {
     uint32_t count; /* of all holders of the name */
@@ -90,6 +90,7 @@ struct rl_report {
     int fault; /* enum rl_fault: why the call was refused */
     bool checked;
     int64_t free_in_ms;
+    char cause[MAX_CAUSE];
     struct {
         int outcome, sys_errno;
         int64_t rtt_us, left_ms, grace_ms, fence;
@@ -118,7 +119,7 @@ void rl_report_free(rl_report *report)
 void rli_report_reset(rl_report *report)
 {
     if (report)
-        report->count = 0, report->fault = 0, report->free_in_ms = 0, report->checked = false;
+        report->count = 0, report->fault = 0, report->free_in_ms = 0, report->checked = false, *report->cause = '\0';
 }
 
 static void copy(char *to, size_t room, const char *from)
@@ -182,6 +183,7 @@ RLI_HOT void rli_report_fill(rl_report *report, const struct rli_url *urls, cons
         return;
     report->count = count;
     report->checked = false;
+    *report->cause = '\0';
     for (uint32_t i = 0; i < count; i++) {
         report->nodes[i].outcome = results[i].outcome;
         report->nodes[i].sys_errno = results[i].sys_errno;
@@ -230,6 +232,12 @@ void rli_report_set_fault(rl_report *report, int fault)
 {
     if (report)
         report->fault = fault;
+}
+
+void rli_report_set_cause(rl_report *report, const char *cause)
+{
+    if (report)
+        copy(report->cause, MAX_CAUSE, cause);
 }
 
 void rli_report_set_free_in(rl_report *report, rli_span span)
@@ -390,6 +398,10 @@ int rl_report_format(const rl_report *report, char *buffer, size_t size)
     uint32_t count = report ? report->count : 0, failed = 0, told = 0;
     char begin[64];
 
+    if (report && *report->cause) {
+        rli_line_add(&line, report->cause);
+        return (int)line.length;
+    }
     if (!count)
         rli_line_add(&line, report && report->fault ? rl_strfault(report->fault) : "no server was asked");
     for (uint32_t i = 0; i < count; i++)

@@ -17,7 +17,9 @@ RLI_COLD void rli_report_add_names(rl_report *report, const struct rli_url *urls
                                    const char *keys, size_t prefix_len);
 void rli_report_set_facts(rl_report *report, uint32_t node, const struct rli_facts *facts);
 void rli_report_set_server(rl_report *report, uint32_t node, const char *address);
-void rli_report_set_fault(rl_report *report, int fault);       /* of a call that was refused */
+void rli_report_set_fault(rl_report *report, int fault); /* of a call that was refused */
+/* Why a call failed, where the nodes' answers do not tell. rl_report_format shows it in their place. */
+RLI_COLD void rli_report_set_cause(rl_report *report, const char *cause);
 void rli_report_set_free_in(rl_report *report, rli_span span); /* RLI_NEVER: not known */
 
 #endif

@@ -22,6 +22,7 @@ const char *const rli_result_names[RL_RESULTS] = {
     [RL_RESULT_NO_MEMORY] = "no_memory",
     [RL_RESULT_UNSUPPORTED] = "unsupported",
     [RL_RESULT_LOST] = "lost",
+    [RL_RESULT_DEADLOCK] = "deadlock",
 };
 const char *const rli_reason_names[RL_REASONS] = {
     [RL_LOST_EXPIRED] = "expired",   [RL_LOST_TAKEN_OVER] = "taken_over",   [RL_LOST_QUORUM_GONE] = "quorum_gone",
@@ -71,6 +72,8 @@ enum rl_result rli_result_of(int status, bool waited)
         return RL_RESULT_AUTH;
     case RL_E_NO_MEMORY:
         return RL_RESULT_NO_MEMORY;
+    case RL_E_DEADLOCK:
+        return RL_RESULT_DEADLOCK;
     default:
         return RL_RESULT_UNSUPPORTED;
     }

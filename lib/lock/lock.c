@@ -213,6 +213,11 @@ struct rli_name rli_lock_first_key(const rl_lock *lock)
     return rli_lock_type(lock)->several_names ? rli_keys_next(&at) : (struct rli_name){key, lock->key_len};
 }
 
+struct rli_name rli_lock_key_at(const rl_lock *lock, uint32_t place)
+{
+    return place ? rli_keys_at(rli_lock_key(lock), place) : rli_lock_first_key(lock);
+}
+
 bool rli_lock_is_on(const rl_lock *lock, const char *key, size_t key_len)
 {
     if (rli_lock_type(lock)->several_names)
@@ -436,6 +441,7 @@ void rli_lock_unwatch(rl_lock *lock)
 
 int64_t rl_lock_fence(const rl_lock *lock)
 {
+    lock = rli_lock_of(lock);
     return lock && lock->has_fence ? *fence_of(lock) : 0;
 }
 
@@ -443,12 +449,12 @@ int64_t rl_lock_remaining_ms(const rl_lock *lock)
 {
     if (!lock || rli_guard_forked(lock->env->guard))
         return 0;
-    return rli_to_ms_floor(rli_lock_tell(lock, RLI_MS, rli_now()));
+    return rli_to_ms_floor(rli_lock_tell(rli_lock_of(lock), RLI_MS, rli_now()));
 }
 
 const char *rl_lock_token(const rl_lock *lock)
 {
-    return lock ? rli_lock_token(lock) : NULL;
+    return lock ? rli_lock_token(rli_lock_of(lock)) : NULL;
 }
 
 const void *rl_lock_name(const rl_lock *lock, size_t *ret_len)
@@ -457,6 +463,7 @@ const void *rl_lock_name(const rl_lock *lock, size_t *ret_len)
 
     if (!lock)
         return NULL;
+    lock = rli_lock_of(lock);
     key = rli_lock_first_key(lock);
     if (ret_len)
         *ret_len = key.length - lock->prefix_len;

@@ -52,6 +52,7 @@ bool rli_lock_is_reader(const rl_lock *lock)
 
 int rl_lock_permit(const rl_lock *lock)
 {
+    lock = rli_lock_of(lock);
     if (!lock || lock->type != RLI_SHARED || rli_lock_is_reader(lock))
         return -1;
     return (int)strtol(rli_lock_token(lock) + MODE_AT, NULL, 10);

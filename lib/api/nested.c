@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: MIT */
+/* nested.c - acquisitions that have an owner, and the aliases that they return.
+ *
+ * Everything that a successful acquisition needs is allocated before it begins. A re-entry is linked to its lock from the start,
+ * so the lock outlives an async re-entry whose callback has yet to come. */
+#include "api/nested.h"
+
+#include "api/last_error.h"
+#include "os/port.h"
+
+#include <stdio.h>
+
+/* ---- Aliases --------------------------------------------------------------------------------- */
+
+struct alias { /* It follows the rl_lock, in the place of the leases. */
+    struct rli_hold *hold;
+    rl_lock *next, **link;
+    rl_event_cb *on_event;
+    void *event_data;
+};
+
+static struct alias *data_of(const rl_lock *alias)
+{
+    return (struct alias *)(uintptr_t)alias->e;
+}
+
+static rl_lock *alias_new(struct rli_env *env)
+{
+    rl_lock *alias = rli_calloc(sizeof *alias + sizeof(struct alias));
+
+    if (!alias)
+        return NULL;
+    alias->env = env;
+    alias->refs = 1;
+    alias->state = RLI_LOCK_HELD;
+    return alias;
+}
+
+static void attach(rl_lock *alias, struct rli_hold *hold)
+{
+    alias->target = hold->lock;
+    *data_of(alias) = (struct alias){.hold = hold, .next = hold->handles, .link = &hold->handles};
+    if (hold->handles)
+        data_of(hold->handles)->link = &data_of(alias)->next;
+    hold->handles = alias;
+}
+
+bool rli_alias_is_shared(const rl_lock *alias)
+{
+    return data_of(data_of(alias)->hold->handles)->next != NULL;
+}
+
+rl_lock *rli_alias_end(rl_lock *alias, int *ret_status)
+{
+    struct rli_client *client = rli_client_of(alias);
+    const struct alias *data = data_of(alias);
+    struct rli_hold *hold = data->hold;
+    struct rli_owner *owner = hold->owner;
+    rl_lock *lock = hold->lock;
+
+    alias->state = RLI_LOCK_OVER;
+    while ((client->telling == alias || client->telling == lock) && !pthread_equal(client->teller, pthread_self()))
+        pthread_cond_wait(&client->told, &client->mutex);
+    *data->link = data->next;
+    if (data->next)
+        data_of(data->next)->link = data->link;
+    rli_lock_unref(alias);
+    if (hold->handles) {
+        *ret_status = client->env.closed ? RL_E_CLOSED : rli_keep_is_over(&client->engine.keep, lock, rli_now()) ? RL_LOST : RL_OK;
+        return NULL;
+    }
+    lock->listening = false;
+    rli_hold_free(&client->owners, hold);
+    rli_owner_free_if_unused(&client->owners, owner);
+    return lock;
+}
+
+/* ---- Events ---------------------------------------------------------------------------------- */
+
+/* An alias that came during a jeopardy is not told of the recovery. */
+static bool wants(rl_lock *alias, const rl_event *event)
+{
+    bool knew_of_jeopardy = alias->told_failing;
+
+    alias->told_failing = event->kind == RL_EVENT_JEOPARDY;
+    return alias->state == RLI_LOCK_HELD && !alias->env->closed && (event->kind != RL_EVENT_RECOVERED || knew_of_jeopardy);
+}
+
+static void now_telling(struct rli_client *client, const rl_lock *alias)
+{
+    if (client->env.on_loop)
+        return;
+    client->telling = alias;
+    pthread_cond_broadcast(&client->told);
+}
+
+/* This is the on_event of an owner's lock, so it runs without the mutex. Once the first callback has begun, any alias and the hold
+ * may end, so the listeners are collected before that. */
+static void tell_aliases(rl_lock *lock, const rl_event *event, void *event_data)
+{
+    struct rli_client *client = rli_client_of(lock);
+    const struct rli_hold *hold = event_data;
+    rl_lock *listeners = NULL;
+
+    pthread_mutex_lock(&client->mutex);
+    for (rl_lock *alias = hold->handles; alias; alias = data_of(alias)->next)
+        if (data_of(alias)->on_event) {
+            alias->next_event = listeners;
+            listeners = rli_lock_ref(alias);
+        }
+    for (rl_lock *alias; (alias = listeners); rli_lock_unref(alias)) {
+        listeners = alias->next_event;
+        if (!wants(alias, event))
+            continue;
+        now_telling(client, alias);
+        pthread_mutex_unlock(&client->mutex);
+        data_of(alias)->on_event(alias, event, data_of(alias)->event_data);
+        pthread_mutex_lock(&client->mutex);
+    }
+    now_telling(client, NULL);
+    pthread_mutex_unlock(&client->mutex);
+}
+
+/* Makes the lock report its events to its aliases. Returns false if out of memory. */
+static bool listen_to(struct rli_client *client, struct rli_hold *hold)
+{
+    rl_lock *lock = hold->lock;
+
+    if (!lock->kept) {
+        if (!rli_keep_ask(&client->engine.keep, lock, &(rl_request){.on_event = tell_aliases, .event_data = hold}))
+            return false;
+        rli_keep_start(&client->engine.keep, lock, rli_now());
+    }
+    if (client->env.on_loop) {
+        lock->front.tell.callback = (void (*)(void))tell_aliases;
+        lock->front.tell.user_data = hold;
+    } else if (rli_lock_limits(lock)->callback != tell_aliases) { /* The keeper reads these without the mutex. */
+        rli_lock_limits(lock)->callback = tell_aliases;
+        rli_lock_limits(lock)->user_data = hold;
+    }
+    lock->listening = true;
+    return true;
+}
+
+/* ---- Acquisitions ---------------------------------------------------------------------------- */
+
+static void acquisition_free(struct rli_acquisition *acquisition)
+{
+    struct rli_owners *owners = &acquisition->client->owners;
+
+    if (acquisition->alias)
+        rli_lock_unref(acquisition->alias);
+    if (acquisition->hold)
+        rli_hold_free(owners, acquisition->hold);
+    acquisition->owner->acquisition = NULL;
+    rli_owner_free_if_unused(owners, acquisition->owner);
+    rli_free(acquisition);
+}
+
+static int prepare(struct rli_acquisition *acquisition, const rl_request *request, const struct rli_names *names, int *ret_fault)
+{
+    struct rli_client *client = acquisition->client;
+    const struct rli_name only = {request->name, request->name_len};
+    uint32_t count = names ? names->count : 1;
+    struct rli_verdict verdict =
+        rli_owner_judge(&client->owners, &client->engine, acquisition->owner, request, names ? names->list : &only, count);
+
+    *ret_fault = verdict.fault;
+    if (verdict.fault)
+        return RL_E_INVALID;
+    acquisition->is_local = verdict.hold != NULL;
+    acquisition->status = verdict.status;
+    if (verdict.hold) {
+        size_t length;
+        const char *name = rl_lock_name(verdict.hold->lock, &length);
+        rli_print_name(acquisition->held, sizeof acquisition->held, name, length);
+    }
+    if (verdict.status) {
+        (void)rli_op_not_begun(&client->engine, RLI_OP_ACQUIRE, request, verdict.status);
+        return RL_OK;
+    }
+    acquisition->alias = alias_new(&client->env);
+    if (!acquisition->alias || (verdict.hold && request->on_event && !listen_to(client, verdict.hold)))
+        return RL_E_NO_MEMORY;
+    acquisition->hold = verdict.hold ? verdict.hold : rli_hold_new(acquisition->owner, count);
+    if (verdict.hold)
+        attach(acquisition->alias, verdict.hold);
+    return acquisition->hold ? RL_OK : RL_E_NO_MEMORY;
+}
+
+int rli_acquisition_begin(struct rli_client *client, const rl_request *request, const struct rli_names *names,
+                          struct rli_acquisition **ret_acquisition, int *ret_fault)
+{
+    struct rli_owner *owner = rli_owner_get(&client->owners, request->owner);
+
+    *ret_fault = owner && owner->acquisition ? RL_FAULT_OWNER_BUSY : RL_FAULT_NONE;
+    if (*ret_fault)
+        return RL_E_INVALID;
+    struct rli_acquisition *acquisition = owner ? rli_calloc(sizeof *acquisition) : NULL;
+    int status = RL_E_NO_MEMORY;
+
+    if (acquisition) {
+        *acquisition = (struct rli_acquisition){
+            .client = client, .owner = owner, .on_event = request->on_event, .event_data = request->event_data};
+        owner->acquisition = *ret_acquisition = acquisition;
+        status = prepare(acquisition, request, names, ret_fault);
+        if (status)
+            acquisition_free(acquisition);
+    } else if (owner) {
+        rli_owner_free_if_unused(&client->owners, owner);
+    }
+    return status == RL_E_NO_MEMORY ? rli_op_not_begun(&client->engine, RLI_OP_ACQUIRE, request, status) : status;
+}
+
+/* Like any acquisition, a re-entry succeeds only if enough of the lease is left when the caller gets it (S1.4). */
+static int status_of_reentry(struct rli_client *client, rl_lock *lock)
+{
+    rli_instant now = rli_now();
+
+    if (rli_keep_is_over(&client->engine.keep, lock, now))
+        return RL_LOST;
+    return rli_until(rli_lock_valid_until(lock), now) >= client->env.terms.min_validity ? RL_OK : RL_E_TOO_SLOW;
+}
+
+/* The other handles may have been released since the re-entry began, and then it has to release the lock for them. */
+static void undo_reentry(struct rli_acquisition *acquisition)
+{
+    struct rli_client *client = acquisition->client;
+    int ignored;
+    rl_lock *lock = rli_alias_end(acquisition->alias, &ignored);
+
+    acquisition->alias = NULL;
+    acquisition->hold = NULL;
+    if (!lock)
+        return;
+    rli_keep_end(&client->engine.keep, lock);
+    rli_op_owe_release(&client->engine, lock, rli_now());
+    rli_client_take_handle(client, lock);
+}
+
+static void explain(const struct rli_acquisition *acquisition, int status, rl_report *report)
+{
+    char text[256];
+
+    if (!acquisition->is_local || (status != RL_LOST && status != RL_E_TOO_SLOW && status != RL_E_DEADLOCK))
+        return;
+    snprintf(text, sizeof text, "the owner holds %s, %s", acquisition->held,
+             status == RL_LOST         ? "which is lost: end its handles first"
+             : status == RL_E_TOO_SLOW ? "but less than min_validity_ms of the lease is left"
+                                       : "in a mode that keeps this request out");
+    rli_report_set_cause(report, text);
+    if (!acquisition->client->env.on_loop)
+        rli_cause_text(text);
+}
+
+static void add_lock(struct rli_acquisition *acquisition, rl_lock *lock)
+{
+    struct rli_limits *limits = rli_lock_limits(lock);
+
+    rli_hold_add(&acquisition->client->owners, acquisition->hold, lock);
+    attach(acquisition->alias, acquisition->hold);
+    if (acquisition->on_event)
+        (void)listen_to(acquisition->client, acquisition->hold); /* The lock is kept already, so this cannot fail. */
+    if (limits && !lock->kept)                                   /* The room is for the on_event of a later re-entry. */
+        limits->hold_until = limits->touch_within = RLI_NEVER;
+}
+
+int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_report *report, rl_lock **lock)
+{
+    if (acquisition->is_local && !status)
+        status = acquisition->status ? acquisition->status : status_of_reentry(acquisition->client, acquisition->hold->lock);
+    if (!acquisition->is_local && !status)
+        add_lock(acquisition, *lock);
+    *lock = status ? NULL : acquisition->alias;
+    if (*lock) {
+        data_of(*lock)->on_event = acquisition->on_event;
+        data_of(*lock)->event_data = acquisition->event_data;
+        acquisition->alias = NULL;
+        acquisition->hold = NULL;
+    } else if (acquisition->is_local && acquisition->alias) {
+        undo_reentry(acquisition);
+    }
+    explain(acquisition, status, report);
+    acquisition_free(acquisition);
+    return status;
+}

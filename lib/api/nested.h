@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* nested.h - acquisitions that have an owner, and their handles, for both APIs (N1 to N4).
+ *
+ * An owner's lock is acquired like any other, but its handle stays in the library. The caller gets an alias (lock.h) for each
+ * acquisition, and the end of the last alias ends the lock. All calls need the client's mutex, or the loop's thread. */
+#ifndef RLI_NESTED_H
+#define RLI_NESTED_H
+
+#include "api/client.h"
+#include "redlatch_async.h"
+
+struct rli_acquisition {
+    struct rli_client *client;
+    struct rli_owner *owner;
+    struct rli_hold *hold; /* the lock that is re-entered, or room for a new one; NULL if the request fails at once */
+    rl_lock *alias;
+    bool is_local; /* The servers are not asked, and `status` is the result. */
+    int status;
+    char held[96];         /* if it is local: the name of the owner's lock, for messages */
+    rl_event_cb *on_event; /* of the request */
+    void *event_data;
+    rl_acquire_cb *callback; /* async API */
+    void *user_data;
+};
+
+/* Begins an acquisition for request->owner; names may be NULL. Returns RL_OK, RL_E_NO_MEMORY, or RL_E_INVALID with *ret_fault. */
+int rli_acquisition_begin(struct rli_client *client, const rl_request *request, const struct rli_names *names,
+                          struct rli_acquisition **ret_acquisition, int *ret_fault);
+
+/* Ends and frees it. status and *lock are what the operation came to; without one, RL_OK or why it was not wanted, and NULL. Returns
+ * the caller's status, sets *lock to the caller's handle or NULL, and adds the cause of a failure to the report unless that is NULL. */
+int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_report *report, rl_lock **lock);
+
+/* Does the alias share its lock with another one? */
+bool rli_alias_is_shared(const rl_lock *alias);
+
+/* Ends an alias. Returns the handle of its lock if it was the last, which the caller has to end. Otherwise returns NULL, and
+ * *ret_status is the result of a release. */
+rl_lock *rli_alias_end(rl_lock *alias, int *ret_status);
+
+#endif
