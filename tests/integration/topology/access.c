@@ -87,11 +87,54 @@ static void async_client_changes_the_sentinel_password(bool cluster)
     session_end(&session);
 }
 
+static void *wait_for_x(void *client)
+{
+    ts_equal(rl_release(must_acquire(client, "{a}x", LONG)), RL_OK);
+    return NULL;
+}
+
+/* Does a waiter's queue entry say that it polls? The waiter is connected to all shards. */
+static bool waiter_polls(const ts_deployment *d)
+{
+    rl_client *holder = strict_client(d->url, SOON), *waiter = strict_client(d->url, SOON);
+    rl_lock *lock = must_acquire(holder, "{a}x", LONG);
+    const redisReply *entries = NULL;
+    pthread_t thread;
+    for (int i = 0; i < 2; i++) { /* These connections learn whether they may subscribe. */
+        char name[32];
+        ts_name_on(d, d->members[i].server, "rl:", "n", 0, name);
+        rl_lock *held = must_acquire(holder, name, LONG);
+        ts_equal(refused(waiter, name, LONG, 200, NULL), RL_BUSY);
+        ts_equal(rl_release(held), RL_OK);
+    }
+    ts_equal(pthread_create(&thread, NULL, wait_for_x, waiter), 0);
+    WAIT_UNTIL((entries = ts_reply(d->members[2].server, "ZRANGE rl:redlatch-queue:{a}x -1 -1"))->elements > 0);
+    bool polls = strchr(entries->element[0]->str, '@') != NULL;
+    ts_equal(rl_release(lock), RL_OK);
+    pthread_join(thread, NULL);
+    rl_client_free(holder);
+    rl_client_free(waiter);
+    return polls;
+}
+
+/* Only the lock's own shard, the last one, decides whether a waiter can be woken. */
+static void other_shards_refuse_subscribe(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    ts_check(strcmp(d->members[0].id, d->members[2].id) < 0, "the lock's shard comes first, so this shows nothing");
+    vouch_for(d->url, NULL);
+    for (int i = 0; i < 2; i++) {
+        ts_command(d->members[i].server, "ACL SETUSER default -subscribe");
+    }
+    assert_false(waiter_polls(d));
+}
+
 const struct topology_case access_cases[] = {
     CASE(one_source_refuses_and_one_is_silent, SENTINEL | QUICK),
     CASE(one_source_refuses_and_one_is_silent, CLUSTER),
     CASE(new_user_may_read_the_canary, SENTINEL | QUICK),
     CASE(new_user_may_read_the_canary, CLUSTER),
     CASE(async_client_changes_the_sentinel_password, SENTINEL | QUICK),
+    CASE(other_shards_refuse_subscribe, CLUSTER),
     {0},
 };
