@@ -197,8 +197,9 @@ static bool start_grace_period(struct local *local, const struct rli_stop_state 
         local->server.m->needs_poll = true;
         return rli_server_call(&local->server, "SET", saved->key, "lost", "NX", NULL);
     }
-    /* The second round revokes the mark of a client that has won the first. */
-    return replace_canary(local, state, saved->key) && replace_canary(local, state, saved->key);
+    if (!replace_canary(local, state, saved->key))
+        return false;
+    return replace_canary(local, state, saved->key); /* This revokes the mark of a client that has won the race for the key. */
 }
 
 static int resume(struct local *local, const struct rli_stop_state *state, struct rli_saved_canary *saved)

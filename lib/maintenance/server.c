@@ -111,14 +111,14 @@ bool rli_server_run(struct rli_server *server, const struct rli_command *command
     return false;
 }
 
-bool rli_server_call(struct rli_server *server, const char *word, ...)
+bool rli_server_call(struct rli_server *server, const char *name, ...)
 {
     struct rli_command command;
     va_list words;
 
-    rli_command_begin(&command);
-    va_start(words, word);
-    for (; word; word = va_arg(words, const char *))
+    rli_command_words(&command, name);
+    va_start(words, name);
+    for (const char *word; (word = va_arg(words, const char *));)
         rli_arg_word(&command, word);
     va_end(words);
     return rli_server_run(server, &command, NULL);

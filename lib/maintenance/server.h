@@ -31,7 +31,7 @@ void rli_server_close(struct rli_server *server);
 
 /* Each waits one node timeout at most, and leaves the reply in server->session. An error reply is a failure. */
 bool rli_server_run(struct rli_server *server, const struct rli_command *command, struct rli_map_parser *parser);
-bool rli_server_call(struct rli_server *server, const char *word, ...) __attribute__((sentinel));
+bool rli_server_call(struct rli_server *server, const char *name, ...) __attribute__((sentinel));
 bool rli_server_select(struct rli_server *server, uint32_t db);
 bool rli_server_info(struct rli_server *server, struct rli_server_info *ret);
 bool rli_server_canary(struct rli_server *server, const char *key, struct rli_canary *ret);

@@ -139,7 +139,7 @@ static bool fail_over(bool lossy)
         ts_command(old, "CLIENT PAUSE 20000 WRITE");
     }
     if (d->cluster && !lossy)
-        ts_check(ts_eventually(2 * SOON, is_promoted, replica), "no failover");
+        ts_check(ts_eventually(2L * SOON, is_promoted, replica), "no failover");
     else
         ts_failover_begin(d, old, "TAKEOVER");
     primary = ts_await_new_primary(d, old, SLOT);

@@ -5,6 +5,10 @@
 #include "deployment.h"
 #include "maintenance.h"
 
+#if TS_TLS
+#include "../tls/certs.h"
+#endif
+
 static const char *const saving[] = {"--save", "3600 1", NULL};
 
 static ts_deployment *d;
@@ -149,6 +153,11 @@ static void sentinel_failover_while_paused(void **state)
     check_witnesses(&witnesses);
 }
 
+static bool is_valkey_9(void)
+{
+    return ts_server_is_valkey(server) && strtol(ts_info(server, "valkey_version"), NULL, 10) >= 9;
+}
+
 static bool coordinates(void *source)
 {
     return strcmp(ts_command(source, "SENTINEL FAILOVER " TS_SERVICE " COORDINATED"), "OK") == 0;
@@ -159,7 +168,7 @@ static void sentinel_failover_coordinated(void **state)
     struct witnesses witnesses;
     (void)state;
 
-    if (!ts_server_is_valkey(server) || strtol(ts_info(server, "valkey_version"), NULL, 10) < 9)
+    if (!is_valkey_9())
         return;
     sentinel(.replicas = 2, .detection_ms = 5000);
     start_witnesses(&witnesses);
@@ -224,6 +233,96 @@ static void nested_handovers_serve_two_prefixes(void **state)
     ts_check(output_end == 0, "it says: %s", output);
     expect_no_grace_period();
     ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "{b}:", "x"), 0);
+}
+
+/* Runs the recipe of the manual that follows the line with `heading`, up to the next comment or the end of its block. */
+static void run_recipe(const char *heading, const ts_server *own)
+{
+    char script[2048], line[512] = "";
+    FILE *manual = fopen(PACKAGING "/../docs/operations.md", "re");
+    int length = snprintf(script, sizeof script, "PATH=$(dirname " TOOL "):$PATH; export PRIMARY=%s REPLICA=%s SENTINEL=%s; ",
+                          ts_server_url(own), ts_server_url(replica), d->cluster ? "" : ts_server_url(ts_sentinel_at(d, 0)));
+
+    ts_check(manual, "there is no manual");
+    while (!strstr(line, heading))
+        ts_check(fgets(line, sizeof line, manual), "it has no %s", heading);
+    while (fgets(line, sizeof line, manual) && *line != '#' && *line != '`')
+        length += snprintf(script + length, sizeof script - (size_t)length, "%.*s ", (int)strcspn(line, "\n"), line);
+    fclose(manual);
+    output_of((const char *[]){"sh", "-c", script, NULL});
+    ts_check(output_end == 0, "%s: %s", script, output);
+}
+
+static void upgrade_by_recipe(const char *heading)
+{
+    struct witnesses witnesses;
+
+    start_witnesses(&witnesses);
+    ts_server_restart(replica);
+    if (!d->cluster) /* The fixture's replicas have no configuration file. */
+        follow(replica, primary);
+    ts_deployment_recover(d);
+    run_recipe(heading, primary);
+    check_output("the grace period was skipped");
+    ts_server_restart(primary);
+    expect_no_grace_period();
+    check_witnesses(&witnesses);
+}
+
+static void recipe_for_sentinel(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 2);
+    upgrade_by_recipe("# Sentinel");
+}
+
+static void recipe_for_valkey(void **state)
+{
+    (void)state;
+    if (!is_valkey_9())
+        return;
+    sentinel(.replicas = 2, .detection_ms = 5000);
+    upgrade_by_recipe("# Valkey's Sentinel");
+}
+
+static void recipe_for_a_cluster(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1);
+    upgrade_by_recipe("# Cluster");
+}
+
+static void recipe_for_kubernetes(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 2);
+    run_recipe("- >-", replica);
+    ts_check(!*output, "a replica's hook says: %s", output);
+    upgrade_by_recipe("- >-");
+}
+
+static void over_tls(void **state)
+{
+    (void)state;
+#if TS_TLS
+    static char dir[256], cert[300], key[300], ca[300];
+
+    ts_make_dir(dir, sizeof dir);
+    make_cert(dir, "ca", NULL, "ca", NULL, 1);
+    make_cert(dir, "server", "ca", "server", "IP:127.0.0.1", 1);
+    snprintf(cert, sizeof cert, "%s/server.crt", dir);
+    snprintf(key, sizeof key, "%s/server.key", dir);
+    snprintf(ca, sizeof ca, "%s/ca.crt", dir);
+    setenv("SSL_CERT_FILE", ca, 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
+    cluster(.replicas = 1, .tls_cert = cert, .tls_key = key, .tls_ca = ca, .args = saving);
+    ts_equal(run_hook("ExecStop", primary, ts_member_of(d, primary)->url, ""), 0);
+    start_again(primary);
+    ts_equal(run_hook("ExecStartPost", primary, ts_member_of(d, primary)->url, ""), 0);
+    ts_deployment_recover(d);
+    begin();
+    ts_failover(d, primary);
+    expect_skipped();
+#endif
 }
 
 /* ---- Failovers without a proof --------------------------------------------------------------- */
@@ -578,7 +677,7 @@ static void cluster_node_starts_alone(void **state)
 static void cluster_node_fails_over_when_it_stops(void **state)
 {
     (void)state;
-    if (!ts_server_is_valkey(server) || strtol(ts_info(server, "valkey_version"), NULL, 10) < 9)
+    if (!is_valkey_9())
         return;
     cluster(.replicas = 1, .args = (const char *[]){"--save", "3600 1", "--shutdown-on-sigterm", "failover", NULL});
     ts_equal(pre_stop(primary), 0);
@@ -611,6 +710,11 @@ int main(int argc, char **argv)
         ts_test(plain_old_primary_must_be_a_replica),
         ts_test(a_clock_slightly_ahead_is_waited_out),
         ts_test(nested_handovers_serve_two_prefixes),
+        ts_test(recipe_for_sentinel),
+        ts_test(recipe_for_valkey),
+        ts_test(recipe_for_a_cluster),
+        ts_test(recipe_for_kubernetes),
+        ts_test(over_tls),
         ts_test(sentinel_failover_without_a_pause),
         ts_test(the_old_primary_crashes),
         ts_test(the_old_primary_grants_within_a_second),
