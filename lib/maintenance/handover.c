@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static const rli_span poll_interval = 25 * RLI_MS, replication_limit = 250 * RLI_MS;
+static const rli_span poll_interval = 25 * RLI_MS, replication_limit = 2000 * RLI_MS;
 static const rli_span failover_limit = 10000 * RLI_MS; /* A cluster abandons a manual failover after 5 s. */
 static const rli_span limit_after_failure = 2000 * RLI_MS, settling_limit = 5000 * RLI_MS;
 
@@ -58,15 +58,24 @@ static bool list_members(struct shard *shard, struct rli_server *server)
     return group->epoch < 0 ? rli_group_add_shard(group, server, &shard->primary) : rli_group_add_replicas(group, m);
 }
 
-/* A backlog counts only if it reaches further back than every member. One that has just been made needs the marker for that. */
-static void read_members(struct rli_maintenance *m, struct rli_group *group, int64_t offset_before_marker)
+static bool has_short_backlog(const struct rli_group *group)
+{
+    for (const struct rli_member *member = group->members; member < group->members + group->count; member++)
+        if (*member->run_id && member->info.backlog_start > group->least_offset)
+            return true;
+    return false;
+}
+
+/* A backlog counts only if it reaches further back than every member. A replica that has just synchronized needs the marker for
+ * that, and may get it up to a second late. */
+static void read_members(struct rli_maintenance *m, struct rli_group *group)
 {
     rli_instant until = rli_add(rli_now(), replication_limit);
 
     for (;;) {
         rli_group_read(group, m, group->count);
         rli_group_record(group);
-        if (group->least_offset > offset_before_marker || rli_now() >= until)
+        if (!has_short_backlog(group) || rli_now() >= until)
             return;
         rli_drive_until(m, rli_add(rli_now(), poll_interval));
     }
@@ -99,7 +108,7 @@ static bool save_shard(struct rli_maintenance *m, struct shard *shard)
                  rli_save_canaries(&server, &info, &shard->saved, 1, false);
     if (saved) {
         memcpy(shard->group.replid, info.replid, sizeof info.replid);
-        read_members(m, &shard->group, info.offset);
+        read_members(m, &shard->group);
         saved = put_primary_first(shard, &server, &info);
     }
     rli_server_close(&server);

@@ -115,12 +115,17 @@ static bool restore(void)
     return post_start(primary) == 0;
 }
 
-/* For two node timeouts after an election, a cluster's primaries give the same shard no vote. */
-static bool is_promoted(void *replica)
+/* A failover is asked for until it happens: Sentinels abort some, and a cluster gives a shard no vote soon after its last one. */
+static bool has_failed_over(void *lossy)
 {
-    if (strcmp(ts_info(replica, "role"), "master") == 0)
+    ts_server *replica = ts_replica_of(d, primary, 0);
+
+    if (ts_primary_at(d, SLOT) != primary)
         return true;
-    ts_command(replica, "CLUSTER FAILOVER");
+    if (replica && d->cluster)
+        ts_command(replica, *(const bool *)lossy ? "CLUSTER FAILOVER TAKEOVER" : "CLUSTER FAILOVER");
+    else if (replica)
+        ts_command(ts_sentinel_at(d, 0), "SENTINEL FAILOVER " TS_SERVICE);
     ts_sleep_ms(700);
     return false;
 }
@@ -138,11 +143,8 @@ static bool fail_over(bool lossy)
     } else if (!d->cluster) {
         ts_command(old, "CLIENT PAUSE 20000 WRITE");
     }
-    if (d->cluster && !lossy)
-        ts_check(ts_eventually(2L * SOON, is_promoted, replica), "no failover");
-    else
-        ts_failover_begin(d, old, "TAKEOVER");
-    primary = ts_await_new_primary(d, old, SLOT);
+    ts_check(ts_eventually(2L * SOON, has_failed_over, &lossy), "no failover");
+    primary = ts_primary_at(d, SLOT);
     bool skipped = end_of(&handover) == 0;
     if (!d->cluster) { /* The Sentinels would take ten seconds for this. */
         ts_command(old, "REPLICAOF 127.0.0.1 %d", ts_member_of(d, primary)->port);
