@@ -16,54 +16,8 @@ root=$PWD/.roots/trixie
 packages=gcc,libc6-dev,meson,ninja-build,pkg-config,libhiredis-dev,libevent-dev,libuv1-dev,libssl-dev,libcmocka-dev,liblua5.1-0-dev,redis-server,valkey-server
 suites=(--no-suite exhaustive --suite unit --suite sim --suite support --suite real --suite event --suite threads --suite hostile --suite tls --suite tool)
 
-skip() {
-    echo "$1"
-    exit 77
-}
-
-# Where this system's apt has Debian's main archive from.
-mirror() {
-    # The format is apt's.
-    # shellcheck disable=SC2016
-    apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Created-By: Packages' |
-        awk -v release="$(. /etc/os-release && echo "$VERSION_CODENAME")" \
-            '$1 ~ /^https?:/ && $1 !~ /security/ && $2 == release && $3 == "main" { print $1; exit }'
-}
-
-# debootstrap fetches with wget, which knows nothing of apt's settings.
-apt_setting() {
-    local value
-    eval "$(apt-config shell value "$1")"
-    echo "${value:-}"
-}
-
-make_root() {
-    local from proxy authorities keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-    command -v debootstrap >/dev/null || skip 'debootstrap is not installed'
-    [ -e "$keyring" ] || skip 'the package debian-archive-keyring is not installed'
-    from=$(mirror)
-    [ -n "$from" ] || skip "apt's configuration names no Debian archive"
-    proxy=$(apt_setting Acquire::http::Proxy)
-    [ -z "$proxy" ] || [ "$proxy" = DIRECT ] || export http_proxy=$proxy
-    proxy=$(apt_setting Acquire::https::Proxy)
-    [ -z "$proxy" ] || [ "$proxy" = DIRECT ] || export https_proxy=$proxy
-    authorities=$(apt_setting Acquire::https::CAInfo)
-    if [ -n "$authorities" ]; then
-        echo "ca_certificate = $authorities" >"$root.wgetrc"
-        export WGETRC=$root.wgetrc
-    fi
-
-    rm -rf "$root"
-    echo "Making a Debian 13 root in .roots/trixie ..."
-    if ! debootstrap --variant=minbase --keyring="$keyring" --include="$packages" trixie "$root" "$from" >"$root.log" 2>&1; then
-        tail -n 20 "$root.log"
-        skip 'debootstrap could not make the root'
-    fi
-    rm -rf "$root"/var/cache/apt/archives/*.deb
-    printf '127.0.0.1 localhost\n::1 localhost ip6-localhost\n' >"$root/etc/hosts"
-    mkdir -p "$root/source" "$root/build"
-    echo "$packages" >"$root/complete"
-}
+# shellcheck source=tests/system/debian_root.sh
+. tests/system/debian_root.sh
 
 # in_root COMMAND...: runs it in the root, with this tree under /source. What is mounted and started goes with the namespaces.
 in_root() {
@@ -110,7 +64,7 @@ mkdir -p .roots
 exec 9>.roots/lock
 flock 9
 if [ "$(cat "$root/complete" 2>/dev/null)" != "$packages" ]; then
-    make_root
+    make_root trixie "$root" "$packages"
 fi
 [ "$only_prepare" = no ] || exit 0
 
