@@ -119,7 +119,8 @@ bool keys_each_line(const struct keys *keys, const struct key *key, true_time wh
     for (const char *line = lines; line; line = strchr(line + 1, '\n'))
         latest = strtoll(line, NULL, 10) > latest ? strtoll(line, NULL, 10) : latest;
     for (const char *line = lines; line; line = strchr(line + 1, '\n'))
-        if (strtoll(line, NULL, 10) >= latest - left && sscanf(line, "%*s %*s %159[^\n]", who) == 1)
+        if (line[1] != '0' /* the mark (HL5) */ && strtoll(line, NULL, 10) >= latest - left &&
+            sscanf(line, "%*s %*s %159[^\n]", who) == 1)
             callback(who, arg);
     return lines;
 }

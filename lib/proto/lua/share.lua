@@ -6,6 +6,17 @@
 -- ARGV    the operation, "1" if KEYS has the queue or else "0", then the arguments of that operation (see below)
 -- Result  see each operation. "Not ours" is 0, or {2, ms left, holder} if something else is in the token's way
 
+local MOST_LINES, MOST_RESERVATIONS, MOST_RESERVED_MS, WINDOW_MS = 1024, 32, 600000, 20
+
+-- A reader's plain take and release come first, because the functions below are created anew on every call.
+--#include sorted_list
+
+local is_plain = ARGV[1] == 'take' and ARGV[5] == '' and ARGV[6] == '' and not ARGV[7] or ARGV[1] == 'release' and not ARGV[4]
+if is_plain and string.sub(ARGV[3], 33, 34) == '/r' and (ARGV[2] ~= '1' or redis.pcall('EXISTS', KEYS[2]) == 0) then
+  local reply = edit_sorted_list(KEYS[1], ARGV[3], ARGV[4])
+  if reply then return reply end
+end
+
 --#include hand_over
 --#include holder
 --#include overdue
@@ -13,7 +24,6 @@
 --#include next_fence
 --#include raise_counters
 
-local MOST_LINES, MOST_RESERVATIONS, MOST_RESERVED_MS, WINDOW_MS = 1024, 32, 600000, 20
 local queue = ARGV[2] == '1' and KEYS[2]
 local counter = queue and 3 or 2
 
@@ -66,6 +76,17 @@ local function latest_end(list)
   return latest
 end
 
+-- Sorts a list of readers alone, and returns its mark (sorted_list.lua). Any other list gets none.
+local function sort_and_mark(lines)
+  local sorted = true
+  for i = 1, #lines do
+    if lines[i].mode ~= 'r' or string.byte(lines[i].who) == 126 then return end -- "~"
+    sorted = sorted and (i == 1 or lines[i - 1].ends <= lines[i].ends)
+  end
+  if not sorted then table.sort(lines, function(a, b) return a.ends < b.ends end) end
+  return '*shared\n0 r 0' .. #lines
+end
+
 local function head_of(lines)
   for i = 1, #lines do
     if not reserved_for(lines[i].who) then return '*shared' end
@@ -80,7 +101,7 @@ local function store(list, grows)
   if not list.changed then return end
   local lines = list.lines
   if not lines[1] then return redis.call('DEL', list.key) end
-  local parts = {head_of(lines)}
+  local parts = {sort_and_mark(lines) or head_of(lines)}
   for i = 1, #lines do parts[i + 1] = lines[i].text end
   local value, latest, now, pttl = table.concat(parts), latest_end(list), 0, 0
   if list.latest then now, pttl = list_clock(list.key, list.latest) end

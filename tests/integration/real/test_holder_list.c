@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_holder_list.c - HL1 to HL4: each operation of share.lua, in each mode, on each state of key and queue, with memory and
+/* test_holder_list.c - HL1 to HL5: each operation of share.lua, in each mode, on each state of key and queue, with memory and
  * without. The commands are built by the lock type. The test reads the values with a parser of its own. */
 #include "../../support/check.h" /* lib has one, too */
 
@@ -11,6 +11,7 @@
 #define COUNTER "{rl:k}:fence"
 #define MINE "0123456789abcdef0123456789abcdef"
 #define THEIRS "fedcba9876543210fedcba9876543210"
+#define THIRD "33333333333333333333333333333333"
 
 enum { TTL_MS = 50000, KEY_MS = 80000, MOST_LINES = RL_MAX_PERMITS + 1, MOST_TEXT = 128 };
 
@@ -18,7 +19,7 @@ enum { TTL_MS = 50000, KEY_MS = 80000, MOST_LINES = RL_MAX_PERMITS + 1, MOST_TEX
 
 enum kind { ABSENT, FOREIGN, RESERVED, LIST };
 
-/* A list's latest end is 100000 and its key has 80 s left, so the list's clock shows 20000. */
+/* A list's latest end is 100000 and its key has 80 s left, so the list's clock shows 20000. The short one has 40 s less. */
 static const struct key_state {
     const char *name, *value;
     enum kind kind;
@@ -45,6 +46,14 @@ static const struct key_state {
     {"permit 0 has ended", "*shared\n10000 0 " THEIRS "/0\n100000 1 " THEIRS "/1", LIST, false},
     {"reservations only", "~000027 wake:live\n100000 0 ~000027 wake:live\n90000 r ~000008 wake:live", LIST, false},
     {"our reservation", "*shared\n100000 r " THEIRS "/r\n50000 % ~#", LIST, false},
+    {"sorted, short", "*shared\n0 r 02\n30000 r " THEIRS "/r\n60000 r " THIRD "/r:x", LIST, false},
+    {"sorted, ours alone", "*shared\n0 r 01\n100000 r " MINE "/r", LIST, false},
+    {"sorted, ours first", "*shared\n0 r 02\n50000 r " MINE "/r\n100000 r " THEIRS "/r", LIST, false},
+    {"sorted, ours last", "*shared\n0 r 02\n50000 r " THEIRS "/r\n100000 r " MINE "/r", LIST, false},
+    {"sorted, ours has ended", "*shared\n0 r 02\n10000 r " MINE "/r\n100000 r " THEIRS "/r", LIST, false},
+    {"sorted, our token in a label", "*shared\n0 r 01\n100000 r " THEIRS "/r:9 r " MINE "/r", LIST, false},
+    {"sorted, our token with a label", "*shared\n0 r 01\n100000 r " MINE "/r:x", LIST, false},
+    {"sorted, without expiry", "*shared\n0 r 01\n100000 r " MINE "/r", FOREIGN, true},
     {"full", "*shared\n100000 r " THEIRS "/r", LIST, false},
 };
 enum { KEYS = sizeof keys / sizeof *keys };
@@ -125,7 +134,7 @@ static void read_lines(struct snapshot *s)
     int all = 0;
 
     for (const char *at = strchr(s->value, '\n'); at; at = strchr(at + 1, '\n')) {
-        REQUIRE(all < RL_MAX_PERMITS);
+        REQUIRE(all < MOST_LINES);
         struct line *line = &s->lines[all++];
         char *mode;
         line->left_ms = strtoll(at + 1, &mode, 10);
@@ -134,7 +143,11 @@ static void read_lines(struct snapshot *s)
         snprintf(line->who, sizeof line->who, "%.*s", (int)strcspn(mode + mode_len + 1, "\n"), mode + mode_len + 1);
         latest = line->left_ms > latest ? line->left_ms : latest;
     }
-    for (int i = 0; i < all; i++) {
+    bool marked = s->lines[0].left_ms == 0;
+    REQUIRE(!marked || strtol(s->lines[0].who, NULL, 10) == all - 1); /* HL5 */
+    for (int i = 1; marked && i < all; i++)
+        REQUIRE(*s->lines[i].mode == 'r' && *s->lines[i].who != '~' && s->lines[i].left_ms >= s->lines[i - 1].left_ms);
+    for (int i = marked; i < all; i++) {
         s->lines[i].left_ms -= latest - s->pttl;
         if (s->lines[i].left_ms > 0)
             s->lines[s->count++] = s->lines[i];
@@ -181,7 +194,8 @@ static int set_up(void)
         size_t length = expand(trial.key->value, value);
         for (unsigned i = 1; strcmp(trial.key->name, "full") == 0 && i < RL_MAX_PERMITS; i++)
             length += (size_t)snprintf(value + length, sizeof value - length, "\n90000 r %032x/r", i);
-        redisAppendCommand(connection, trial.key->endless ? "SET " KEY " %s" : "SET " KEY " %s PX 80000", value);
+        redisAppendCommand(connection, trial.key->endless ? "SET " KEY " %s" : "SET " KEY " %s PX %d", value,
+                           strcmp(trial.key->name, "sorted, short") == 0 ? 40000 : KEY_MS);
     } else {
         redisAppendCommand(connection, trial.key->kind == ABSENT ? "PING" : "HSET " KEY " a b");
     }
@@ -256,14 +270,13 @@ static void check_others(const struct snapshot *before, const struct snapshot *a
         REQUIRE(strcmp(before->value, after->value) == 0);
         REQUIRE(after->pttl <= before->pttl && after->pttl >= before->pttl - took);
     }
-    for (int i = 0, k = 0; i < before->count; i++) {
+    for (int i = 0; i < before->count; i++) {
         const struct line *was = &before->lines[i];
         if (*was->who == '~' || strcmp(was->who, trial.token) == 0)
             continue;
-        while (k < after->count && strcmp(after->lines[k].who, was->who) != 0)
-            k++;
-        REQUIRE(k < after->count && strcmp(after->lines[k].mode, was->mode) == 0);
-        REQUIRE(after->lines[k].left_ms >= was->left_ms - took && after->lines[k].left_ms <= was->left_ms + took);
+        const struct line *is = line_of(after, was->who);
+        REQUIRE(is && strcmp(is->mode, was->mode) == 0);
+        REQUIRE(is->left_ms >= was->left_ms - took && is->left_ms <= was->left_ms + took);
     }
 }
 
@@ -279,7 +292,7 @@ static void check_list(const struct snapshot *before, const struct snapshot *aft
         REQUIRE(!(permits & permit));
         permits |= permit;
         has_holder |= *line->who != '~';
-        if (i >= after->count - 4 && *line->who != '~') /* new lines come last */
+        if (*line->who != '~')
             REQUIRE(line_of(before, line->who) || strcmp(line->who, trial.token) == 0);
     }
     if (after->is_list)
@@ -426,6 +439,22 @@ static void a_holder_replaces_a_reservation_in_a_full_list(void **state)
     assert_string_equal(share("extend", "00000000000000000000000000000001/r", "10"), "1");
 }
 
+/* HL5: the mark's count stands in for the lines, so it must stop the list at its limit. */
+static void a_sorted_list_is_limited_too(void **state)
+{
+    static char list[64 * MOST_LINES];
+    const char *script = rli_scripts[RLI_SCRIPT_SHARE].text;
+    size_t length = (size_t)snprintf(list, sizeof list, "*shared\n0 r 0%d", RL_MAX_PERMITS - 1);
+
+    (void)state;
+    for (unsigned i = 1; i < RL_MAX_PERMITS; i++)
+        length += (size_t)snprintf(list + length, sizeof list - length, "\n60000 r %032x/r", i);
+    ts_set_px(P1, KEY, list, 60000);
+    assert_string_equal(ts_command(P1, "EVAL %s 1 " KEY " take 0 " MINE "/r 90000 %s %s", script, "", ""), "OK");
+    assert_string_not_equal(ts_command(P1, "EVAL %s 1 " KEY " take 0 " THEIRS "/r 90000 %s %s", script, "", ""), "OK");
+    assert_string_equal(share("extend", THEIRS "/r", "10"), "0");
+}
+
 /* A crowd of readers enters as fast as its members claim their turns, however often the script is called meanwhile. */
 static void admission_stops_at_32_reservations(void **state)
 {
@@ -470,6 +499,7 @@ int main(void)
         REAL_TEST(a_key_that_outlives_its_latest_end_stays_readable),
         REAL_TEST(a_failed_write_shortens_nothing),
         REAL_TEST(a_holder_replaces_a_reservation_in_a_full_list),
+        REAL_TEST(a_sorted_list_is_limited_too),
         REAL_TEST(admission_stops_at_32_reservations),
         REAL_TEST(exclusive_scripts_replace_only_reservations),
     };
