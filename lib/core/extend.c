@@ -14,20 +14,6 @@ static void finish(struct rli_extend *m, int status, struct rli_actions *out)
     out->status = status;
 }
 
-void rli_extend_apply(const struct rli_terms *terms, rli_instant *e, uint32_t node, rli_span ttl, const struct rli_answer *answer)
-{
-    if (answer->outcome == RL_NODE_YES)
-        e[node] = rli_max(e[node], rli_confirmed(terms, answer->sent, ttl));
-    else if (answer->outcome == RL_NODE_HELD_BY_OTHER || answer->outcome == RL_NODE_ABSENT)
-        e[node] = RLI_GONE;
-}
-
-void rli_extend_doubt(struct rli_answer *answer, bool shielded, rli_instant e, rli_instant now)
-{
-    if ((answer->outcome == RL_NODE_ABSENT && shielded) || (answer->outcome == RL_NODE_YES && e <= now))
-        answer->outcome = RL_NODE_GRACE;
-}
-
 static bool is_lost(const struct rli_extend *m, rli_instant now)
 {
     const struct rli_ballot *b = &m->ballot;
@@ -106,7 +92,7 @@ void rli_extend_step(struct rli_extend *m, rli_instant now, const struct rli_inp
             finish(m, RL_LOST, out);
             break;
         }
-        rli_extend_apply(m->terms, m->e, in->node, m->ttl, in->answer);
+        rli_lease_apply(m->terms, m->e, in->node, m->ttl, in->answer);
         judge(m, now, in, out);
         break;
     case RLI_DEADLINE:

@@ -3,6 +3,7 @@
 #ifndef RLI_EXTEND_H
 #define RLI_EXTEND_H
 
+#include "core/lease.h"
 #include "core/machine.h"
 #include "core/quorum.h"
 #include "os/hot.h"
@@ -23,13 +24,6 @@ struct rli_extend {
 };
 
 RLI_COLD void rli_extend_step(struct rli_extend *machine, rli_instant now, const struct rli_input *in, struct rli_actions *out);
-
-/* The node may have forgotten the lock, or come back with an old copy of it. What it says then counts as far as our own lease there, until e,
- * goes on: nobody else can have got it there. A missing key counts as missing unless the node is `shielded` (R1). */
-void rli_extend_doubt(struct rli_answer *answer, bool shielded, rli_instant e, rli_instant now);
-
-/* What an answer to an extend or top-up does to the lock's e_i; also for votes that come after the machine is done. */
-void rli_extend_apply(const struct rli_terms *terms, rli_instant *e, uint32_t node, rli_span ttl, const struct rli_answer *answer);
 
 /* ---- Renewal schedule ---------------------------------------------------------------------------------------------------------------- */
 

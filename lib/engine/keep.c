@@ -241,7 +241,7 @@ void rli_keep_renewed(struct rli_keep *keep, rl_lock *lock, rli_instant now)
 
 void rli_keep_top_up(struct rli_keep *keep, struct rli_slot *slot, uint32_t mask, rli_span ttl, rli_instant now)
 {
-    attend(keep, rli_round_top_up(keep->rounds, slot, mask, ttl, now));
+    attend(keep, rli_round_top_up(keep->rounds, NULL, slot, mask, ttl, now));
 }
 
 /* ---- Batches --------------------------------------------------------------------------------------------------------------------- */
@@ -425,7 +425,7 @@ static void send_to(struct rli_keep *keep, struct rli_round *round, uint32_t nod
     rli_round_free_if_done(round);
 }
 
-/* Looks for the keys of kept locks on a node that may have lost them; count() reclaims those that are missing (R4). The number is bounded
+/* Looks for the keys of kept locks on a node that may have lost them; take_answer() reclaims those that are missing (R4). The number is bounded
  * for each connection, so that the requests fit into its buffer. The others are left to their next renewal, behind the grace period. */
 RLI_COLD static void restore(struct rli_keep *keep, uint32_t node, rli_instant now)
 {
@@ -517,37 +517,21 @@ static void apply(struct rli_keep *keep, rl_lock *lock, uint32_t node, rli_span 
     const struct rli_limits *limits = rli_lock_limits(lock);
     rli_instant before = lock->e[node];
 
-    rli_extend_apply(&keep->env->terms, lock->e, node, ttl, answer);
+    rli_lease_apply(&keep->env->terms, lock->e, node, ttl, answer);
     if (limits)
         lock->e[node] = rli_min(lock->e[node], rli_max(before, limits->hold_until));
 }
 
-static void count(struct rli_keep *keep, const struct rli_round *round, struct rli_slot *slot, uint32_t node,
-                  struct rli_answer *answer, rli_instant now)
+/* Counts a vote that has been interpreted. `ttl` is what the answered request asked for. */
+static void count(struct rli_keep *keep, struct rli_slot *slot, uint32_t node, rli_span ttl, const struct rli_answer *answer,
+                  rli_instant now)
 {
     rl_lock *lock = slot->lock;
     uint32_t quorum = keep->env->terms.quorum;
-    rli_span left;
+    rli_span left = rli_until(rli_lock_valid_until(lock), now);
 
-    rli_keep_look(keep, lock, now);
-    if (!rli_lock_counts(lock)) /* released or lost meanwhile: nothing that comes late revives it */
-        return;
-    left = rli_until(rli_lock_valid_until(lock), now);
-    if (rli_round_doubts(round, slot, node)) {
-        bool shielded = rli_round_shields(round, slot, node);
-        if (answer->outcome == RL_NODE_YES && rli_round_disowns(round, slot, node))
-            answer->outcome = RL_NODE_ABSENT;
-        if (answer->outcome == RL_NODE_ABSENT && shielded && lock->e[node] > now && (lock->renewing || round->restores))
-            rli_keep_top_up(keep, slot, rli_bit(node), /* it is put back */
-                            round->restores ? rest_of_lease(lock, node, now) : within_cap(lock, slot->ttl, now), now);
-        rli_extend_doubt(answer, shielded, rli_round_lease(round, slot, node), now);
-    }
-    if (round->restores && lock->failing && !lock->trying && lock->timer.place) /* the server is back: no need to wait */
-        rli_heap_set(&keep->timers, &lock->timer, now);
-    if (round->restores && answer->outcome == RL_NODE_YES) /* this is no renewal */
-        return;
     lock->taken_over |= answer->outcome == RL_NODE_HELD_BY_OTHER;
-    apply(keep, lock, node, slot->ttl, answer);
+    apply(keep, lock, node, ttl, answer);
     rli_keep_look(keep, lock, now);
     if (lock->state != RLI_LOCK_HELD)
         return;
@@ -564,6 +548,49 @@ static void count(struct rli_keep *keep, const struct rli_round *round, struct r
     }
     if (slot->absent && rli_count(slot->yes) >= quorum)
         rli_keep_top_up(keep, slot, slot->absent, within_cap(lock, slot->ttl, now), now);
+}
+
+/* Nothing that comes late revives a lock that was released or lost meanwhile. */
+static bool still_counts(struct rli_keep *keep, rl_lock *lock, rli_instant now)
+{
+    rli_keep_look(keep, lock, now);
+    return rli_lock_counts(lock);
+}
+
+RLI_COLD static void reclaim(struct rli_keep *keep, struct rli_round *round, struct rli_slot *slot, uint32_t node, rli_instant now)
+{
+    const rl_lock *lock = slot->lock;
+
+    if (round->restores)
+        rli_keep_top_up(keep, slot, rli_bit(node), rest_of_lease(lock, node, now), now);
+    else if (lock->renewing)
+        attend(keep, rli_round_top_up(keep->rounds, round, slot, rli_bit(node), within_cap(lock, slot->ttl, now), now));
+}
+
+static void take_answer(struct rli_keep *keep, struct rli_round *round, struct rli_slot *slot, uint32_t node,
+                        struct rli_answer *answer, rli_instant now)
+{
+    rl_lock *lock = slot->lock;
+
+    if (!still_counts(keep, lock, now))
+        return;
+    struct rli_lease_vote vote = rli_round_interpret(round, slot, node, answer->outcome, now);
+
+    answer->outcome = vote.outcome;
+    if (vote.reclaim)
+        reclaim(keep, round, slot, node, now);
+    if (round->restores && lock->failing && !lock->trying && lock->timer.place) /* the server is back: no need to wait */
+        rli_heap_set(&keep->timers, &lock->timer, now);
+    if (!round->restores || answer->outcome != RL_NODE_YES) /* finding the key is no renewal */
+        count(keep, slot, node, slot->ttl, answer, now);
+}
+
+void rli_keep_reclaimed(struct rli_keep *keep, const struct rli_round *round, uint32_t node, const struct rli_answer *answer)
+{
+    rli_instant now = rli_now();
+
+    if (answer->outcome == RL_NODE_YES && still_counts(keep, round->slots->lock, now))
+        count(keep, &round->renewal->slots[round->renewal_slot], node, round->slots->ttl, answer, now);
 }
 
 static int outcome_of(int64_t value)
@@ -603,7 +630,7 @@ RLI_HOT void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint3
                 try_again(keep, slot, now);
             continue;
         }
-        count(keep, round, slot, node, &mine, now);
+        take_answer(keep, round, slot, node, &mine, now);
         if (!round->restores)
             judge(keep, round, slot, now);
     }

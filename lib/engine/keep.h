@@ -62,6 +62,10 @@ RLI_COLD void rli_keep_reconnect(struct rli_keep *keep, rli_instant now);
 void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint32_t node, const struct rli_answer *answer,
                    const int64_t *values);
 
+/* A node has answered a reclaim that a renewal has caused. That is its vote in the renewal (G4). */
+RLI_COLD void rli_keep_reclaimed(struct rli_keep *keep, const struct rli_round *round, uint32_t node,
+                                 const struct rli_answer *answer);
+
 /* Is an answer about a lock that is kept worth waiting for? For a driver that has nothing else to do. */
 bool rli_keep_attends(const struct rli_keep *keep, rli_instant now);
 

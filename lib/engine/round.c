@@ -106,13 +106,11 @@ static bool keep_for_reuse(struct rli_round *round, struct rli_round **free, uin
     return true;
 }
 
-void rli_round_free_if_done(struct rli_round *round)
+static void free_round(struct rli_round *round)
 {
     struct rli_rounds *rounds = round->rounds;
     bool kept;
 
-    if (round->open || round->op)
-        return;
     rounds->open_kept -= round->keeps;
     for (uint32_t i = 0; i < round->count; i++)
         rli_lock_unref(round->slots[i].lock);
@@ -122,6 +120,27 @@ void rli_round_free_if_done(struct rli_round *round)
                         : keep_for_reuse(round, &rounds->free_singles, &rounds->free_single_count, MOST_FREE_SINGLES);
     if (!kept)
         rli_free(round);
+}
+
+static bool is_done(const struct rli_round *round)
+{
+    return !round->open && !round->op && !round->reclaims;
+}
+
+RLI_COLD static void leave_renewal(struct rli_round *renewal)
+{
+    renewal->reclaims--;
+    if (is_done(renewal))
+        free_round(renewal);
+}
+
+void rli_round_free_if_done(struct rli_round *round)
+{
+    if (!is_done(round))
+        return;
+    if (round->renewal)
+        leave_renewal(round->renewal);
+    free_round(round);
 }
 
 static void free_all(struct rli_round **free)
@@ -300,14 +319,24 @@ bool rli_round_disowns(const struct rli_round *round, const struct rli_slot *slo
     return rli_node_disowns_keys(route_of(round, node)) && rli_round_doubts(round, slot, node);
 }
 
+struct rli_lease_vote rli_round_interpret(const struct rli_round *round, const struct rli_slot *slot, uint32_t node, int outcome,
+                                          rli_instant now)
+{
+    const struct rli_request *request = &round->requests[node];
+    bool doubtful = rli_round_doubts(round, slot, node);
+    struct rli_data_loss loss = {0};
+
+    if (doubtful) {
+        loss.shielded = rli_round_shields(round, slot, node);
+        loss.tainted = !request->creates && rli_node_disowns_keys(request->route);
+        loss.settling = rli_node_settles_in(request->route, request->sent);
+    }
+    return rli_lease_interpret(outcome, doubtful ? &loss : NULL, slot->lock->e[node], now);
+}
+
 RLI_HOT uint32_t rli_round_server(const struct rli_round *round, uint32_t node)
 {
     return rli_node_serial(route_of(round, node));
-}
-
-RLI_COLD rli_instant rli_round_lease(const struct rli_round *round, const struct rli_slot *slot, uint32_t node)
-{
-    return rli_node_settles_in(route_of(round, node), round->requests[node].sent) ? RLI_GONE : slot->lock->e[node];
 }
 
 RLI_COLD bool rli_round_next_shard(struct rli_round *round, uint32_t node, struct rli_answer *answer, rli_instant now)
@@ -336,7 +365,7 @@ bool rli_round_reclaim(struct rli_round *round, uint32_t node, rli_instant now)
     struct rli_request *request = &round->requests[node];
     const rl_lock *lock = round->slots->lock;
 
-    if (lock->e[node] <= now || !rli_lock_counts(lock))
+    if (!rli_lock_counts(lock))
         return false;
     request->reclaims = request->creates = true;
     request->extends = request->whole_script = false;
@@ -616,7 +645,8 @@ void rli_round_withdraw(struct rli_round *round)
     }
 }
 
-rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_slot *slot, uint32_t mask, rli_span ttl, rli_instant now)
+rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_round *renewal, struct rli_slot *slot, uint32_t mask,
+                             rli_span ttl, rli_instant now)
 {
     rli_instant deadline = rli_add(now, rounds->env->terms.node_timeout);
     struct rli_round *round;
@@ -633,6 +663,11 @@ rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_slot *slot, u
     if (!round)
         return RLI_GONE;
     rli_round_put(round, mask, deadline, now);
+    if (renewal && round->open) {
+        round->renewal = renewal;
+        round->renewal_slot = (uint8_t)(slot - renewal->slots);
+        renewal->reclaims++;
+    }
     rli_round_free_if_done(round);
     return deadline;
 }

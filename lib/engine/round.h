@@ -6,6 +6,7 @@
 #ifndef RLI_ROUND_H
 #define RLI_ROUND_H
 
+#include "core/lease.h"
 #include "engine/ticket.h"
 #include "lock/lock.h"
 #include "os/hot.h"
@@ -67,6 +68,9 @@ struct rli_round {
     bool renews;                 /* ... RLI_PLACE of several names: keep what is reserved already */
     bool insists;                /* ... RLI_SET, RLI_GRANT: on the other nodes nobody's reservation is in the way */
     struct rli_query_args *args; /* of a query: then count is 0, and slots->lock is NULL */
+    struct rli_round *renewal;   /* of a reclaim: the renewal whose vote it is, which lives as long ... */
+    uint8_t renewal_slot;        /* ... and the lock's slot there */
+    uint16_t reclaims;           /* of a renewal: those that are not answered yet */
     uint32_t count;
     struct rli_slot *slots;
     struct rli_request requests[];
@@ -101,9 +105,6 @@ static inline struct rli_node *rli_route(const struct rli_voter *voter, const rl
 uint32_t rli_round_server(const struct rli_round *round, uint32_t node);
 /* The key by which its request to that voter is routed; text NULL: none. */
 struct rli_name rli_round_key(const struct rli_round *round, uint32_t node);
-/* Our lease on that voter, for judging an answer from a server in its grace period. RLI_GONE if the request was sent during a new
- * primary's one-second wait, in which no answer may prolong a lease (T4). */
-rli_instant rli_round_lease(const struct rli_round *round, const struct rli_slot *slot, uint32_t node);
 /* RLI_VOUCH: a shard has answered. Sends the request on to the next one; false: there is none. */
 bool rli_round_next_shard(struct rli_round *round, uint32_t node, struct rli_answer *answer, rli_instant now);
 
@@ -114,6 +115,9 @@ enum rli_kind rli_round_kind(const struct rli_round *round, uint32_t node);
 /* May the node have forgotten the lock of that slot when it was asked? Its answer may be read after the grace period, and is no better for that.
  * A probe is nobody's lock (D14). */
 bool rli_round_doubts(const struct rli_round *round, const struct rli_slot *slot, uint32_t node);
+/* Interprets the node's answer about the held lock of that slot, by what is known of the server's memory (core/lease.h). */
+struct rli_lease_vote rli_round_interpret(const struct rli_round *round, const struct rli_slot *slot, uint32_t node, int outcome,
+                                          rli_instant now);
 /* If the node answered that this key is missing: can no other client have had the lock there (R1)? */
 bool rli_round_shields(const struct rli_round *round, const struct rli_slot *slot, uint32_t node);
 /* If the node has the key: may a reclaim whose reply was lost have put it there, after another client had the lock (R1)? */
@@ -140,7 +144,8 @@ bool rli_round_refuses(const struct rli_round *round, uint32_t node, rli_instant
 RLI_COLD void rli_round_withdraw(struct rli_round *round);
 
 /* Restores the lock of a slot, which is held, on nodes that answered that it is absent there: once each. Returns until when that may take;
- * RLI_GONE: there was nothing to do. */
-rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_slot *slot, uint32_t mask, rli_span ttl, rli_instant now);
+ * RLI_GONE: there was nothing to do. renewal: the slot's round, if the answers are its votes (G4); else NULL. */
+rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_round *renewal, struct rli_slot *slot, uint32_t mask,
+                             rli_span ttl, rli_instant now);
 
 #endif

@@ -31,7 +31,6 @@ static void late_vote(struct rli_round *round, uint32_t node, const struct rli_a
     struct rli_keep *keep = &engine_of(round)->keep;
     struct rli_slot *slot = round->slots;
     rl_lock *lock = slot->lock;
-    rli_instant before;
 
     if (round->kind != RLI_EXTEND && !rli_creates(round->kind))
         return;
@@ -39,12 +38,9 @@ static void late_vote(struct rli_round *round, uint32_t node, const struct rli_a
     rli_keep_look(keep, lock, now);
     if (!rli_lock_counts(lock))
         return;
-    before = rli_lock_valid_until(lock);
     if (round->kind == RLI_EXTEND || answer->outcome == RL_NODE_YES)
-        rli_extend_apply(&keep->env->terms, lock->e, node, slot->ttl, answer);
+        rli_lease_apply(&keep->env->terms, lock->e, node, slot->ttl, answer);
     rli_keep_look(keep, lock, now);
-    if (round->kind == RLI_TOP_UP && rli_lock_valid_until(lock) > before) /* put back where it was forgotten, it is renewed */
-        rli_keep_renewed(keep, lock, now);
     if (round->kind == RLI_EXTEND && answer->outcome == RL_NODE_ABSENT && rli_count(slot->yes) >= keep->env->terms.quorum)
         rli_keep_top_up(keep, slot, rli_bit(node), slot->ttl, now);
 }
@@ -88,6 +84,8 @@ RLI_HOT static void count_vote(struct rli_request *request, struct rli_answer *a
     rli_queue_notice(engine_of(round), round, answer, now);
     if (round->op)
         op_vote(round->op, round, node, answer, now);
+    else if (round->renewal)
+        rli_keep_reclaimed(&engine_of(round)->keep, round, node, answer);
     else
         late_vote(round, node, answer, now);
     round->open &= ~rli_bit(node); /* only now, so that the round has lived through all this */
@@ -258,26 +256,23 @@ RLI_COLD static bool decode_proved(enum rli_kind kind, const struct rli_reply *r
     return ret_proof->canary != NULL;
 }
 
-/* What an extension is told by a node that may have forgotten the lock. True: the lock is being put back there, which is the vote. */
-RLI_COLD static bool doubt(struct rli_request *request, struct rli_answer *answer)
+/* Interprets the answer to an extension, or to its reclaim. Returns true if another request was sent, whose answer is the vote. */
+RLI_COLD static bool interpret_extension(struct rli_request *request, struct rli_answer *answer)
 {
     struct rli_round *round = rli_round_of(request);
-    rli_instant now;
-    bool shielded;
 
-    if (request->reclaims && answer->outcome == RL_NODE_HELD_BY_OTHER) { /* a renewal may have been faster */
-        if (rli_round_extend_again(round, request->node, rli_now()))
-            return true;
+    if (request->reclaims && answer->outcome == RL_NODE_HELD_BY_OTHER) { /* A renewal's reclaim may have been faster. */
         answer->outcome = RL_NODE_GRACE;
+        return rli_round_extend_again(round, request->node, rli_now());
     }
-    if (!rli_round_doubts(round, round->slots, request->node))
+    if (!rli_round_doubts(round, round->slots,
+                          request->node)) /* The answer then means what it says, which saves reading the clock. */
         return false;
-    now = rli_now(); /* our lease there may be over since the answer came */
-    shielded = rli_round_shields(round, round->slots, request->node);
-    if (answer->outcome == RL_NODE_ABSENT && shielded && !request->reclaims && rli_round_reclaim(round, request->node, now))
-        return true;
-    rli_extend_doubt(answer, shielded, rli_round_lease(round, round->slots, request->node), now);
-    return false;
+    rli_instant now = rli_now(); /* Our lease may have ended since the answer came. */
+    struct rli_lease_vote vote = rli_round_interpret(round, round->slots, request->node, answer->outcome, now);
+
+    answer->outcome = vote.outcome;
+    return vote.reclaim && !request->reclaims && rli_round_reclaim(round, request->node, now);
 }
 
 /* A release has found the key missing within our lease. Could that count as released, because of a grace period or because the release was
@@ -369,10 +364,10 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
         rli_node_vouched(node, reply);
     if (round->kind == RLI_RELEASE)
         owe_again(round, request->node, &answer, now);
-    if (answer.outcome == RL_NODE_YES && rli_node_disowns_keys(node) && (kind == RLI_EXTEND || kind == RLI_RELEASE) &&
+    if (answer.outcome == RL_NODE_YES && rli_node_disowns_keys(node) && kind == RLI_RELEASE &&
         rli_round_disowns(round, round->slots, request->node))
         answer.outcome = RL_NODE_ABSENT;
-    if (round->kind == RLI_EXTEND && doubt(request, &answer))
+    if (round->kind == RLI_EXTEND && interpret_extension(request, &answer))
         return;
     if (answer.outcome == RL_NODE_YES && (request->creates || round->kind == RLI_RELEASE))
         rli_node_has_written(node, request, now);
@@ -400,7 +395,7 @@ RLI_HOT static void proved(struct rli_request *request, bool good, rli_instant n
         round->slots->lock->e[request->node] = RLI_GONE;
         rli_keep_look(&engine_of(round)->keep, round->slots->lock, rli_now());
     } else if (good && rli_round_doubts(round, round->slots, request->node)) {
-        rli_extend_doubt(&answer, false, rli_round_lease(round, round->slots, request->node), rli_now());
+        answer.outcome = rli_round_interpret(round, round->slots, request->node, RL_NODE_YES, rli_now()).outcome;
     }
     answer.unknown = answer.outcome != RL_NODE_YES;
     answer.sent = request->sent;

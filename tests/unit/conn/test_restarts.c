@@ -161,6 +161,27 @@ static void a_renewal_does_not_reclaim_it_either(void **state)
     end();
 }
 
+/* G4: the third server has only lost this key, so it is topped up after a quorum of votes, of which the reclaim is one. */
+static void a_reclaim_is_a_vote_in_extension_and_renewal(void **state)
+{
+    (void)state;
+    for (int renews = 0; renews < 2; renews++) {
+        begin_known(3);
+        rl_lock *lock = keep("a", renews);
+        lose_keys(&net.servers[0]);
+        find_key(&net.servers[2], "a", 1, false)->expires = 0;
+        if (renews)
+            pass(LONG_TTL / 3 * MS);
+        else
+            assert_int_equal(finish(start_extend(lock, LONG_TTL)), RL_OK);
+        settle();
+        for (uint32_t i = 0; i < 3; i++)
+            assert_true(lock->e[i] > fake.now + LONG_TTL * 9 / 10 * MS);
+        assert_int_equal(let_go(lock), RL_OK);
+        end();
+    }
+}
+
 static void one_marked_server_costs_only_its_vote(void **state)
 {
     (void)state;
@@ -664,6 +685,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_marked_server_is_not_reclaimed),
         cmocka_unit_test(a_renewal_does_not_reclaim_it_either),
+        cmocka_unit_test(a_reclaim_is_a_vote_in_extension_and_renewal),
         cmocka_unit_test(one_marked_server_costs_only_its_vote),
         cmocka_unit_test(a_mark_that_overtakes_the_reclaim_counts),
         cmocka_unit_test(a_reclaim_without_an_answer_is_judged_later),

@@ -563,7 +563,7 @@ static void late_answers_are_worth_what_they_say(void **state)
     for (int said = OPEN; said < SAID_COUNT; said++) {
         struct rli_answer answer = answer_of((enum said)said, T0, T0 + 9 * MS);
         rli_instant e[2] = {T0 + 7, T0 + 7};
-        rli_extend_apply(&terms, e, 1, TTL, &answer);
+        rli_lease_apply(&terms, e, 1, TTL, &answer);
         assert_true(e[0] == T0 + 7);
         assert_true(e[1] == (said == YES ? T0 + TTL - DRIFT : said == OTHER || said == ABSENT ? RLI_GONE : T0 + 7));
     }
