@@ -18,8 +18,8 @@ packages=systemd,redis-server,procps
 hierarchy=$(findmnt -n -t cgroup2 -o TARGET | head -n 1)
 [ -n "$hierarchy" ] || skip 'no cgroup2 hierarchy is mounted'
 mkdir -p .roots
-# shellcheck source=/dev/null
-[ "$(cat "$root/complete" 2>/dev/null)" = "$packages" ] || make_root "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root" "$packages"
+release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+[ "$(cat "$root/complete" 2>/dev/null)" = "$packages" ] || make_root "$release" "$root" "$packages"
 
 install -m 755 "$build/tools/redlatch/redlatch" "$root/usr/bin/"
 ldd "$build/tools/redlatch/redlatch" | awk '/redlatch|hiredis/ { print $3 }' | xargs cp -L -t "$root/usr/lib/"

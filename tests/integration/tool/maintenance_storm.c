@@ -134,18 +134,22 @@ static bool fail_over(bool lossy)
 {
     ts_server *old = primary, *replica = ts_replica_of(d, primary, 0);
     struct tool handover = start("handover", "echo", "started");
+    int64_t lost_bytes = 0; /* A cut during a grace period may lose nothing but PINGs. */
 
     await_text(&handover, "started");
     if (lossy) {
         ts_await_replicas(d, old);
         ts_cut(d, ts_host(d, old), ts_host(d, replica));
+        lost_bytes = -ts_info_int(old, "master_repl_offset");
         ts_sleep_ms(700);
+        lost_bytes += ts_info_int(old, "master_repl_offset");
     } else if (!d->cluster) {
         ts_command(old, "CLIENT PAUSE 20000 WRITE");
     }
     ts_check(ts_eventually(2L * SOON, has_failed_over, &lossy), "no failover");
     primary = ts_primary_at(d, SLOT);
     bool skipped = end_of(&handover) == 0;
+    ts_check(!skipped || lost_bytes <= 28, "a loss has gone unnoticed");
     if (!d->cluster) { /* The Sentinels would take ten seconds for this. */
         ts_command(old, "REPLICAOF 127.0.0.1 %d", ts_member_of(d, primary)->port);
         ts_command(old, "CLIENT UNPAUSE");
