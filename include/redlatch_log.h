@@ -29,7 +29,10 @@ enum rl_log_kind {
     RL_LOG_NODE_UP = 1 << 11,     /* a server is connected and has logged us in; name is the server's */
     RL_LOG_NODE_DOWN = 1 << 12,   /* its connection ended, or none could be made: sys_errno */
     RL_LOG_ELECTION = 1 << 13,    /* an election has told the program something: step. id is the same in all its terms */
-    RL_LOG_PRIMARY_CHANGED = 1 << 14 /* behind Sentinel or in a cluster, a primary was replaced; name is the new one's. Since 0.3 */
+    RL_LOG_PRIMARY_CHANGED =
+        1 << 14, /* behind Sentinel or in a cluster, a primary was replaced; name is the new one's. Since 0.3 */
+    /* This name has leases of different lengths, and max_ttl_ms is 0 (rl_stats_values.mixed_ttls). A client logs that once. Since 0.4. */
+    RL_LOG_MIXED_TTLS = 1 << 15
 };
 
 typedef struct rl_log_record {

@@ -14,7 +14,7 @@ static const char *kind_of(uint32_t kind)
 {
     static const char *const kinds[] = {
         "acquired", "not_acquired", "attempt", "extended", "renewed",   "jeopardy", "recovered",       "lost",
-        "released", "freed",        "own",     "node_up",  "node_down", "election", "primary_changed",
+        "released", "freed",        "own",     "node_up",  "node_down", "election", "primary_changed", "mixed_ttls",
     };
     size_t i = kind ? (size_t)__builtin_ctz(kind) : 32;
     return i < sizeof kinds / sizeof *kinds ? kinds[i] : "unknown";

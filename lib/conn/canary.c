@@ -152,7 +152,7 @@ const char *rli_node_grace_text(const struct rli_node *node, char text[RLI_MEMOR
                  (long long)(rli_to_ms_ceil(grace_left(node, longest, now)) + 999) / 1000);
     else
         snprintf(text, RLI_MEMORY_TEXT,
-                 "may have forgotten locks %lld s ago: the grace period left for a lock is its ttl minus %lld s", seconds, seconds);
+                 "may have forgotten locks %lld s ago: a request waits out a grace period of its ttl from then", seconds);
     return text;
 }
 

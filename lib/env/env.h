@@ -30,6 +30,7 @@ struct rli_env {
     bool queue;                                                     /* waiters stand in a queue; connections are made to listen */
     uint32_t kept;                                                  /* locks that are, or are to be, kept (keep.h) */
     bool on_loop;                 /* of the callback front: the blocking calls refuse its handles */
+    bool mixed_ttls_logged;       /* That record is written only once. */
     bool closed;                  /* freed by its owner: handles answer RL_E_CLOSED */
     bool proxy;                   /* nothing without a key may be sent but AUTH and SELECT */
     bool preload[RLI_SCRIPTS];    /* the scripts that each new connection loads; the others are sent whole at their first use */

@@ -97,6 +97,17 @@ void rli_note_loss(rl_lock *lock, enum rl_lost_reason reason, rli_instant now)
         record->reason = (int32_t)reason;
 }
 
+void rli_note_mixed_ttls(rl_lock *lock, rli_instant now)
+{
+    struct rli_env *env = lock->env;
+
+    if (env->terms.longest || !rli_lock_is_guarded(lock))
+        return;
+    env->counts.mixed_ttls++;
+    if (!env->mixed_ttls_logged)
+        env->mixed_ttls_logged = rli_note(lock, RL_LOG_MIXED_TTLS, now) != NULL;
+}
+
 void rli_note_result(rl_lock *lock, enum rl_log_kind kind, enum rl_result result, rli_span took, rli_instant now)
 {
     rl_log_record *record = rli_note(lock, kind, now);

@@ -129,13 +129,45 @@ static void print_count(const struct holders *holders, enum mode mode, const cha
         printf("   %zu %s%s", count, noun, count == 1 ? "" : "s");
 }
 
+/* Returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
+static int64_t grantable_ms(const struct look *look)
+{
+    size_t servers = rl_report_count(look->report),
+           quorum = servers_settings()->quorum ? servers_settings()->quorum : servers / 2 + 1;
+    int64_t longest = 0;
+
+    for (size_t i = 0; i < servers; i++) {
+        int64_t ms = server(look, i).grace_elapsed_ms ? server(look, i).grace_elapsed_ms : INT64_MAX;
+        size_t granting = 0;
+
+        for (size_t j = 0; j < servers; j++)
+            granting += !server(look, j).grace_elapsed_ms || server(look, j).grace_elapsed_ms >= ms;
+        if (granting >= quorum && ms > longest)
+            longest = ms;
+    }
+    return longest == INT64_MAX ? -1 : longest;
+}
+
+/* A lock without a key may still have a holder whom the servers have forgotten. */
+static void print_state(const struct look *look)
+{
+    int64_t ms = look->rc == RL_OK ? grantable_ms(look) : -1;
+
+    if (ms < 0)
+        printf("   %s", state_of(look));
+    else if (ms < 1000 || servers_settings()->max_ttl_ms)
+        printf("   in a grace period: a forgotten holder may still be working, so requests wait");
+    else
+        printf("   free for a ttl of up to %lld s; a longer one waits for the grace period", (long long)ms / 1000);
+}
+
 static void print_line(const struct look *look)
 {
     const struct holder *holder = &look->holder;
     const char *state = state_of(look);
 
     print_escaped(look->name, look->name_len);
-    printf("   %s", state);
+    print_state(look);
     if (!strcmp(state, "held"))
         printf(" by %s   id %s", *holder->label ? holder->label : "another program", holder->id);
     if (holder->fence)

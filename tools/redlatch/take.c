@@ -7,6 +7,7 @@
 #include "escape.h"
 #include "rotation.h"
 #include "say.h"
+#include "servers.h"
 #include "tree.h"
 
 #include <errno.h>
@@ -43,7 +44,7 @@ static void find_obstacle(rl_client *client, const rl_request *request, const rl
 
 /* ---- Waiting ---------------------------------------------------------------------------------------------------------------------- */
 
-static char announcement[240];
+static char announcement[240 + sizeof GRACE_ADVICE];
 
 static void on_alarm(int number)
 {
@@ -60,8 +61,9 @@ static void announce(const char *name, const struct holder *holder)
 
     if (say_nothing || (!holder->forgotten && !isatty(STDERR_FILENO))) /* a grace period belongs into logs, too (R11) */
         return;
-    snprintf(announcement, sizeof announcement, "redlatch: waiting for %s, %s\n",
-             escape(shown, sizeof shown, name, strlen(name), ""), holder_words(holder, words, sizeof words));
+    snprintf(announcement, sizeof announcement, "redlatch: waiting for %s, %s\n%s",
+             escape(shown, sizeof shown, name, strlen(name), ""), holder_words(holder, words, sizeof words),
+             holder->forgotten ? GRACE_ADVICE : "");
     sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm, .sa_flags = SA_RESTART}, NULL);
     sigemptyset(&one);
     sigaddset(&one, SIGALRM);
@@ -170,12 +172,23 @@ static struct refusal refuse(const struct options *options, const char *name, in
                  escape(label, sizeof label, holder->label, strlen(holder->label), "\""), (long long)holder->left_ms);
         if (refusal.code || holder->forgotten) /* with --exit-busy 0 a job would be skipped in silence */
             say("%s: %s", name, holder_words(holder, words, sizeof words));
-        if (holder->forgotten)
-            say("if you know that no lock is held on these servers, end the wait with: redlatch trust --vouch");
+        if (holder->forgotten && !say_nothing)
+            fputs(GRACE_ADVICE, stderr);
     } else if (rc != RL_CANCELED) {
         refusal.code = say_failure(name, rc, report);
     }
     return refusal;
+}
+
+/* The library's counter would miss this, because a plain SET is refused without the holder's time (D8). */
+static void warn_of_mixed_ttls(const rl_request *request, const struct holder *holder)
+{
+    const rl_options *settings = servers_settings();
+
+    if (!settings->max_ttl_ms && settings->trust != RL_TRUST_ALL && holder->servers &&
+        holder->left_ms > request->ttl_ms + settings->lock_delay_ms)
+        say("%s: warning: its holder has a longer ttl; set max_ttl on all clients, or a server's restart can give it two holders",
+            (const char *)request->name);
 }
 
 bool take_lock(const struct options *options, rl_client *client, rl_request *request, rl_lock **ret_lock,
@@ -194,6 +207,8 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
     request->event_data = (void *)(uintptr_t)name;
     if (!rc) /* once without waiting, to learn who holds it and whether the servers work at all */
         rc = acquire(client, request, 0, report, ret_lock, &holder);
+    if (rc == RL_BUSY)
+        warn_of_mixed_ttls(request, &holder);
     bool failing = (rc == RL_E_NO_QUORUM || rc == RL_E_TOO_SLOW) && !cause_is_permanent(report);
     if (failing && options->wait_ms == RL_FOREVER) {
         rc = acquire(client, request, RETRY_ERRORS_MS, report, ret_lock, &holder);

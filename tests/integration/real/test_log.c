@@ -29,6 +29,54 @@ static bool is_readable(int fd)
     return poll(&waits, 1, 0) == 1;
 }
 
+static uint64_t mixed_ttls(rl_client *client)
+{
+    rl_stats_values values = {.size = sizeof values};
+    rl_stats *stats;
+
+    ts_equal(rl_stats_new(&stats), RL_OK);
+    ts_equal(rl_client_stats(client, stats), RL_OK);
+    ts_equal(rl_stats_get(stats, &values), RL_OK);
+    rl_stats_free(stats);
+    return values.mixed_ttls;
+}
+
+/* Without max_ttl_ms, a grace period for the shorter ttl would end within the longer lease (D8). */
+static void mixed_ttls_are_counted_and_logged_once(void **state)
+{
+    rl_options options;
+    (void)state;
+
+    rl_options_init(&options);
+    options.node_timeout_ms = 10000;
+    for (int safe = 0; safe < 2; safe++) {
+        rl_client *holder, *other;
+
+        options.max_ttl_ms = safe ? 4L * LONG : 0;
+        ts_equal(rl_client_new(p.urls, &options, &holder, NULL), RL_OK);
+        ts_equal(rl_client_new(p.urls, &options, &other, NULL), RL_OK);
+        ts_equal(rl_client_log(holder, 10, RL_LOG_MIXED_TTLS), RL_OK);
+        rl_lock *lock = taken(holder, "mixed", LONG), *shorter = taken(holder, "shorter", LONG);
+        ts_equal(rl_extend(lock, LONG, NULL), RL_OK);
+        ts_equal(rl_extend(shorter, LONG / 2, NULL), RL_OK);
+        ts_equal(refused(other, "mixed", LONG, 300, NULL), RL_BUSY);
+        ts_equal(mixed_ttls(holder) + mixed_ttls(other), 0);
+
+        ts_equal(rl_extend(lock, 2L * LONG, NULL), RL_OK);
+        ts_equal(rl_extend(lock, 3L * LONG, NULL), RL_OK);
+        ts_equal(refused(other, "mixed", LONG, 300, NULL), RL_BUSY);
+        ts_equal(mixed_ttls(holder), safe ? 0 : 2);
+        ts_equal(mixed_ttls(other) > 0, !safe);
+        if (!safe)
+            ts_check(strcmp(next(holder, RL_LOG_MIXED_TTLS).name, "mixed") == 0, "another name");
+        nothing_more(holder);
+        ts_equal(rl_release(lock), RL_OK);
+        ts_equal(rl_release(shorter), RL_OK);
+        rl_client_free(holder);
+        rl_client_free(other);
+    }
+}
+
 /* A program sleeps on the descriptor, and finds the same holder that others see. */
 static void a_descriptor_tells_of_records(void **state)
 {
@@ -164,6 +212,7 @@ static void wrong_arguments(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        REAL_TEST(mixed_ttls_are_counted_and_logged_once),
         REAL_TEST(a_descriptor_tells_of_records),
         REAL_TEST(nobody_waits_for_the_reader),
         REAL_TEST(no_secret_is_told),

@@ -105,7 +105,7 @@ static void only_a_check_records_a_loss(void **state)
     ts_equal(rl_find_locks(client, 0, "*", &cursor, ignore_name, NULL, NULL), RL_OK);
     ts_equal(ts_dbsize(P1), 0);
     ts_equal(rl_client_check(client, report), RL_OK);
-    check_said(report, 0, RL_NODE_YES, "the grace period left");
+    check_said(report, 0, RL_NODE_YES, "a grace period of its ttl");
     ts_check(ts_exists(P1, CANARY), "the check has started no grace period");
     rl_client_free(client);
     rl_report_free(report);

@@ -88,15 +88,20 @@ static void a_grace_period_is_named(void **state)
     output_with("run", "-n", "--exit-busy", "0", "--ttl", "1h", "job", "echo", "ran");
     ts_equal(output_end, 0);
     check_output("grace period (36");
+    check_output("wait for it to end");
+    check_output("redlatch handover");
+    check_output("appendfsync always");
     ts_check(!strstr(output, "ran\n") && !strstr(output, "held by"), "it says: %s", output);
     output_with("status", "job");
-    check_output("the grace period left for a lock is its ttl minus");
+    check_output("a request waits out a grace period of its ttl");
+    ts_check(strstr(output, "job   in a grace period") || strstr(output, "job   free for a ttl of up to "), "it says: %s", output);
     output_with("status", "--json", "job");
     ts_check(strstr(output, "grace_elapsed_ms") && !strstr(output, "\"grace_elapsed_ms\":0"), "it says: %s", output);
     output_with("doctor", "--samples", "1");
-    check_output("the grace period left for a lock is its ttl minus");
+    check_output("a request waits out a grace period of its ttl");
     struct tool waiter = start("run", "--ttl", "1h", "job", "true"), candidate = start("elect", "--ttl", "10m", "office", "true");
     await_text(&waiter, "grace period (3");
+    await_text(&waiter, "redlatch handover");
     await_text(&candidate, "grace period");
     kill(waiter.child.pid, SIGTERM);
     kill(candidate.child.pid, SIGTERM);
@@ -104,6 +109,19 @@ static void a_grace_period_is_named(void **state)
     end_of(&candidate);
     ts_equal(run_tool("run", "-n", "--trust", "all", "--ttl", "1h", "job", "true"), 0);
     ts_server_stop(own);
+}
+
+static void mixed_ttls_are_pointed_out(void **state)
+{
+    (void)state;
+    (void)used_server();
+    ts_equal(run_tool("lock", "--ttl", "1h", "mixed"), 0);
+    output_with("run", "-n", "--ttl", "1m", "mixed", "true");
+    check_output("max_ttl");
+    output_with("run", "-n", "--ttl", "1h", "mixed", "true");
+    ts_check(output_end == 75 && !strstr(output, "max_ttl"), "it says: %s", output);
+    output_with("run", "-n", "--ttl", "1m", "--trust", "all", "mixed", "true");
+    ts_check(output_end == 75 && !strstr(output, "max_ttl"), "it says: %s", output);
 }
 
 /* This is the command of the drop-in of 0.3, of which copies are installed. */
@@ -132,4 +150,5 @@ static void the_old_drop_in_starts_the_grace_period(void **state)
 }
 
 TOOL_MAIN(3, "restarts", ts_test(a_running_job_reclaims_its_lock), ts_test(a_job_that_was_overtaken_fails),
-          ts_test(reads_write_no_canary), ts_test(a_grace_period_is_named), ts_test(the_old_drop_in_starts_the_grace_period))
+          ts_test(reads_write_no_canary), ts_test(a_grace_period_is_named), ts_test(mixed_ttls_are_pointed_out),
+          ts_test(the_old_drop_in_starts_the_grace_period))

@@ -63,7 +63,7 @@ static void check_holders(void)
         "$TOOL run -n --permits 2 mixed true; echo third $?\n"
         "$TOOL run -n --shared mixed true; echo reader $?\n"
         "$TOOL elect --show mixed\n"
-        "$TOOL run -n mixed true 2>&1 | sed 's/ (.*//'\n"
+        "$TOOL run -n -t 10m mixed true 2>&1 | sed 's/ (.*//'\n"
         "REDLATCH_TOKEN=$b $TOOL extend -t 20m mixed; echo extend $?; list\n"
         "$TOOL status mixed | sed -n 's/   id .*renewed//p'\n"
         "id=$($TOOL status mixed | awk '$1 == \"permit\" && $5 == \"a\" { print $4 }')\n"
