@@ -180,7 +180,7 @@ static void a_refusal_names_its_cause(void **state)
     (void)state;
     ts_set_px(server, "rl:why",
               "*shared\n600000 r " READER "\n500000 0 " HEX "/0:first\n550000 1 " HEX "/1:second\n400000 2 " PERMIT, 600000);
-    script_prints("try() { $TOOL run -n \"$@\" why true 2>&1 | sed 's/ ([0-9.]* s left)//'; }\n"
+    script_prints("try() { $TOOL run -n -t 10m \"$@\" why true 2>&1 | sed 's/ ([0-9.]* s left)//'; }\n"
                   "try --permits 2\n"
                   "$TOOL run why true & trap \"kill $!\" EXIT\n"
                   "until $TOOL status why | grep -q '1 wait'; do sleep 0.01; done\n"
