@@ -32,6 +32,13 @@ groups:
         annotations:
           summary: Locks are not renewed in time, and will be lost if that goes on
           description: Look at the servers first, then at pauses of the process.
+      - alert: RedlatchMixedTtls
+        expr: sum by (job, instance, client) (increase(redlatch_mixed_ttls_total[5m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A lock name is used with different ttls, and max_ttl_ms is not set
+          description: After a server's data loss it could get two holders. Set max_ttl_ms on all clients; the log names the lock.
       - alert: RedlatchRenewalsLate
         expr: histogram_quantile(0.01, sum by (job, le) (rate(redlatch_renewal_slack_ratio_bucket[10m]))) < 0.4
         for: 5m
