@@ -69,11 +69,12 @@ enum rl_status {
 #define RL_MAX_TTL_MS INT64_C(31536000000) /* 365 days */
 enum { RL_MAX_NODES = 32, RL_MAX_NAME = 512, RL_MAX_LABEL = 64, RL_MAX_PREFIX = 128 };
 
-enum { RL_MAX_NAMES = 32 };                    /* of rl_acquire_all */
-enum { RL_MAX_PERMITS = 1024 };                /* of a semaphore; also the most holders of one name. Since 0.3 */
-enum { RL_MAX_VALUE = 1048576 };               /* bytes of rl_fenced_set */
-enum { RL_MAX_PASSWORD = 65536 };              /* bytes of a user name or password. Since 0.3 */
-enum { RL_MAX_INPUT = 1048576 };               /* a URL list is shorter; a buffer of this size takes any valid one. Since 0.3 */
+enum { RL_MAX_NAMES = 32 };        /* of rl_acquire_all */
+enum { RL_MAX_PERMITS = 1024 };    /* of a semaphore; also the most holders of one name. Since 0.3 */
+enum { RL_MAX_VALUE = 1048576 };   /* bytes of rl_fenced_set */
+enum { RL_MAX_PENDING = 1048576 }; /* acquisitions of one client under way; a further one is RL_E_NO_MEMORY. Since 0.4 */
+enum { RL_MAX_PASSWORD = 65536 };  /* bytes of a user name or password. Since 0.3 */
+enum { RL_MAX_INPUT = 1048576 };   /* a URL list is shorter; a buffer of this size takes any valid one. Since 0.3 */
 #define RL_MAX_FENCE INT64_C(9007199254740992) /* 2^53: fencing tokens are smaller */
 
 typedef struct rl_client rl_client; /* a set of nodes with its options */

@@ -75,6 +75,8 @@ typedef struct rl_stats_values {
                                        place, [3] the lock is yours */
     /* This counts signs that max_ttl_ms should be set and is not: extensions that raise a lock's ttl, and refusals that show a holder with more time left than the request's ttl and lock delay. After a data loss, such a name could get two holders. Since 0.4. */
     uint64_t mixed_ttls;
+    /* The acquisitions whose next request waits in the client, because the servers have not answered earlier ones. Since 0.4. */
+    uint64_t backlog;
 } rl_stats_values;
 
 /* One server, as the client sees it. */

@@ -62,6 +62,7 @@ static const struct family {
      .shape = TIMES, AT(acquired), AT_GROUP(acquired)},
     {.labels = "acquired=\"false\"", .shape = TIMES, AT(not_acquired), AT_GROUP(not_acquired)},
     {"acquires_waiting", "gauge", "Acquisitions under way.", AT(waiting)},
+    {"acquires_backlog", "gauge", "Acquisitions that wait in the client because the servers are behind.", AT(backlog)},
     {"acquire_oldest_wait_seconds", "gauge", "For how long the oldest of them has been.", .shape = TIME, AT(oldest_wait_ns)},
     {"wakeups_total", "counter", "What servers told those that wait.", NULL, "kind", wakeups, OF_WAKEUP, AT(wakeups)},
     {"locks_held", "gauge", "Locks held.", AT(held)},

@@ -58,6 +58,7 @@ void rli_snapshot_take(struct rl_stats *stats, const struct rli_client *client, 
 {
     const struct rli_engine *engine = &client->engine;
     stats->values = engine->env->counts;
+    stats->values.backlog = engine->backlog.count;
     for (const struct rli_op *op = engine->running; op; op = op->next)
         if (op->type == RLI_OP_ACQUIRE) {
             stats->values.waiting++;

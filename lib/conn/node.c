@@ -48,6 +48,7 @@ RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_requ
     node->trust.unproved |= request->creates && request->life && !request->proves;
     request->state = RLI_REQUEST_OWED;
     rli_queue_push(&node->owed, request);
+    request->load = (uint16_t)rli_min(node->owed.weight, UINT16_MAX);
     node->conn.used = now;
     return WRITTEN;
 }
@@ -139,6 +140,7 @@ static void ready(struct rli_node *node, rli_instant now)
 {
     rli_node_enter(node, RLI_NODE_READY);
     node->counts->connects_ok++;
+    node->conn.flow.round_trip = rli_until(now, node->conn.greeted); /* It is at most that. */
     rli_node_tell(node, true, now);
     node->reconnecting = node->dropped = false;
     rli_out_wipe(&node->out);
@@ -306,6 +308,17 @@ static void on_enrolment(struct rli_node *node, const struct rli_request *reques
 
 /* ---- Receiving ------------------------------------------------------------------------------- */
 
+/* A request that had the connection to itself shows the round trip; the others show how fast the server works. */
+static void measure(struct rli_node *node, const struct rli_request *request, rli_instant now)
+{
+    rli_span took = rli_until(now, request->sent);
+
+    if (request->load == request->weight && !node->owed.weight)
+        node->conn.flow.round_trip = took;
+    else
+        rli_flow_adapt(&node->conn.flow, &node->env->terms, request->load, took, now);
+}
+
 static void answered(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_request *request = rli_queue_pop(&node->owed);
@@ -314,6 +327,8 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
         request->on_reply(node, request, reply, now);
         return;
     }
+    if (request->weight)
+        measure(node, request, now);
     node->conn.useful = true;
     node->backoff = 0;
     node->backoff_until = RLI_GONE;
@@ -434,6 +449,22 @@ static bool is_late(const struct rli_node *node, rli_instant now)
     if (node->state == RLI_NODE_DRAINING || node->conn.overfull)
         return true;
     return node->state == RLI_NODE_READY && node->owed.first && node->owed.first->deadline <= now && silent_at(node) <= now;
+}
+
+bool rli_node_is_congested(const struct rli_node *node, rli_instant now)
+{
+    const struct rli_flow *flow = &node->conn.flow;
+    const struct rli_request *oldest = node->owed.first;
+
+    if (rli_node_load(node) < RLI_MIN_WINDOW)
+        return false;
+    return rli_node_load(node) >= rli_flow_window(flow, now) ||
+           (oldest && rli_until(now, oldest->sent) > rli_flow_target(flow, &node->env->terms));
+}
+
+bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now)
+{
+    return rli_node_load(node) >= 2 * RLI_MIN_WINDOW && rli_node_load(node) >= 2 * rli_flow_window(&node->conn.flow, now);
 }
 
 bool rli_node_out_of_reach(const struct rli_node *node, rli_instant now)

@@ -31,6 +31,17 @@ void rli_node_withdraw(struct rli_node *node, struct rli_request *request); /* w
 /* The canary is settled. Ends the handshake, or sends what was deferred before that stream offset. */
 void rli_node_resume(struct rli_node *node, uint64_t before, rli_instant now);
 
+/* The weight of the requests that count for the window (FC1) and are not answered yet. */
+static inline uint32_t rli_node_load(const struct rli_node *node)
+{
+    return node->waiting.weight + node->owed.weight;
+}
+
+/* Should a further such request wait? That is so if the window is full, or if the oldest request of any kind has waited too long. */
+bool rli_node_is_congested(const struct rli_node *node, rli_instant now);
+/* Is the node so far behind that it is left out of attempts that a quorum of others has room for? */
+bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now);
+
 /* Is the node late, or not connected again since it failed? */
 bool rli_node_out_of_reach(const struct rli_node *node, rli_instant now);
 void rli_node_new_login(struct rli_node *node, rli_instant now); /* the URL's credentials have changed */

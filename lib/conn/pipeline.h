@@ -5,6 +5,7 @@
 
 #include "conn/channel.h"
 #include "conn/ghosts.h"
+#include "core/flow.h"
 #include "core/trust.h"
 #include "os/hot.h"
 #include "proto/codec.h"
@@ -84,6 +85,7 @@ struct rli_connection { /* zeroed when it ends */
     struct rli_codec *codec;
     struct rli_greeting greeting;
     struct rli_peer self;
+    struct rli_flow flow;
     uint64_t written, gone;   /* bytes of its stream: appended, and taken by the socket */
     rli_instant heard;        /* last bytes in */
     rli_instant used;         /* last bytes in or out */

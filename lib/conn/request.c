@@ -14,6 +14,7 @@ void rli_queue_push(struct rli_queue *queue, struct rli_request *request)
     *queue->last = request;
     queue->last = &request->next;
     queue->count++;
+    queue->weight += request->weight;
 }
 
 void rli_queue_remove(struct rli_queue *queue, struct rli_request *request)
@@ -24,6 +25,7 @@ void rli_queue_remove(struct rli_queue *queue, struct rli_request *request)
     else
         queue->last = request->link;
     queue->count--;
+    queue->weight -= request->weight;
     request->next = NULL;
     request->link = NULL;
     request->state = RLI_REQUEST_IDLE;
@@ -54,5 +56,6 @@ void rli_queue_append(struct rli_queue *to, struct rli_queue *from)
     from->first->link = to->last;
     to->last = from->last;
     to->count += from->count;
+    to->weight += from->weight;
     rli_queue_init(from);
 }

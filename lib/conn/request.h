@@ -43,6 +43,8 @@ struct rli_request {
     bool outdated : 1;     /* the proof behind it found another canary than the one we knew */
     bool abandoned : 1;    /* nobody waits for the answer, and it must not be sent (again) */
     bool listens : 1; /* it takes a place in a queue: not sent before the connection listens on its channel, or else not at all */
+    uint8_t weight;   /* in the connection's window (core/flow.h); 0: it is not limited */
+    uint16_t load;    /* the weight of all unanswered requests when it was written, its own included */
     rli_instant sent;
     uint64_t end;         /* how much of the connection's stream was written with it; while it is deferred, before it */
     rli_instant deadline; /* of the answer */
@@ -77,6 +79,7 @@ struct rli_sink {
 struct rli_queue {
     struct rli_request *first, **last;
     uint32_t count;
+    uint32_t weight; /* of all its requests */
 };
 
 void rli_queue_init(struct rli_queue *queue);

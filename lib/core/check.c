@@ -74,6 +74,7 @@ void rli_check_step(struct rli_check *m, rli_instant now, const struct rli_input
     case RLI_TOLD:
     case RLI_UNPLACED:
     case RLI_CALLED:
+    case RLI_RESUME:
         break;
     }
     out->wake = m->wake;

@@ -107,6 +107,7 @@ void rli_extend_step(struct rli_extend *m, rli_instant now, const struct rli_inp
     case RLI_TOLD:
     case RLI_UNPLACED:
     case RLI_CALLED:
+    case RLI_RESUME:
         break;
     }
     out->wake = m->wake;

@@ -100,6 +100,7 @@ enum rli_event {
     RLI_TOLD,     /* acquire: a server has said `word` to our place */
     RLI_UNPLACED, /* acquire: the connection with our place is gone, and the place with it */
     RLI_CALLED,   /* acquire: the one before us in line is gone */
+    RLI_RESUME,   /* acquire: it is our turn in the client's backlog, and the connections have room */
     RLI_DEADLINE, /* the wake-up instant has come */
     RLI_CANCEL
 };
@@ -112,6 +113,9 @@ struct rli_input {
     uint32_t resent;    /* nodes whose request is being sent a second time, after their connection broke */
     uint32_t queueable; /* nodes that may keep a queue for us now */
     uint32_t mute;      /* ... but could not wake us */
+    uint32_t congested; /* nodes whose connection has no room for another request of an acquisition ... */
+    uint32_t unusable;  /* ... or would refuse it at once; both are 0 if no connection is near its limit */
+    bool backlog;       /* other acquisitions wait for room on these connections */
     bool behind;        /* others of this client wait for the lock, too, and stand before us */
     bool busy_ahead;    /* ... the first of whom has found it busy */
     bool alone;         /* RLI_CALLED: the line is no more */
@@ -121,6 +125,9 @@ struct rli_input {
 
 struct rli_actions {
     bool leave;         /* give up our place */
+    bool backs_up;      /* wait in the client's backlog ... */
+    bool urgent;        /* ... ahead of the others for this name */
+    bool overloaded;    /* it has failed there, before it could ask any node: the report is to say so */
     bool line_up;       /* stand in line, behind the others of this client */
     bool split;         /* some nodes granted the attempt, but too few: this is only to be counted */
     bool conclusive;    /* the verdict is that of the current request's answers */
@@ -132,6 +139,7 @@ struct rli_actions {
     bool fresh_place;   /* ... and a new place, on the node that it is sent to */
     uint16_t permit;    /* ... and asks for this permit - 1; 0: for none */
     uint32_t send;      /* put `kind` to these nodes */
+    uint32_t skip;      /* ... of which these vote "late" unasked */
     enum rli_kind kind; /* */
     bool keep_results;  /* ... and keep the results of the last request, which gave a verdict */
     bool admitted;      /* ... by right of our place, where it is */

@@ -118,6 +118,7 @@ void rli_release_step(struct rli_release *m, rli_instant now, const struct rli_i
     case RLI_TOLD:
     case RLI_UNPLACED:
     case RLI_CALLED:
+    case RLI_RESUME:
         break;
     }
     out->wake = m->wake;

@@ -3,6 +3,7 @@
  * among this client's waiters, and the result for the caller. step.c sends its requests, and queue.c keeps its queue entry. */
 #include "engine/acquire_op.h"
 
+#include "engine/backlog.h"
 #include "engine/queue.h"
 #include "os/probe.h"
 #include "proto/answer.h"
@@ -81,6 +82,28 @@ RLI_COLD static void leave_line(struct rli_op *op, int status, rli_instant now)
     crowds->calling = false;
 }
 
+/* Returns the servers that were sent this cleanup and have not answered it. */
+static uint32_t awaits_release(const struct rli_round *round)
+{
+    uint32_t nodes = 0;
+
+    for (uint32_t i = 0; round && i < round->rounds->env->terms.nodes; i++)
+        if (round->open & rli_bit(i) && round->requests[i].state == RLI_REQUEST_OWED)
+            nodes |= rli_bit(i);
+    return nodes;
+}
+
+RLI_COLD static void note_overload(struct rli_op *op)
+{
+    static const char words[] = "overloaded: this client's earlier requests were still unanswered";
+    struct rli_answer answer = rli_answer_lost(RL_NODE_LATE, 0);
+
+    answer.text = words;
+    answer.text_len = sizeof words - 1;
+    for (uint32_t i = 0; i < op->engine->env->terms.nodes; i++)
+        rli_op_note(op, i, &answer);
+}
+
 /* Withdraws what the failed attempt never sent, and releases the rest. With `keep`, the key on the queue's server becomes our
  * reservation again. Returns the servers that could not be asked. */
 RLI_COLD static uint32_t release_attempt(struct rli_op *op, uint32_t mask, bool keep, rli_instant now)
@@ -92,6 +115,11 @@ RLI_COLD static uint32_t release_attempt(struct rli_op *op, uint32_t mask, bool 
     mask &= op->lock->touched | op->machine.acquire.attempt.ballot.other;
     rli_op_leave_round(op, &op->round, true);
     rli_op_leave_round(op, &op->fencing, true);
+    if (awaits_release(op->cleaning)) {
+        rli_op_leave_round(op, &op->overdue, false);
+        op->overdue = op->cleaning;
+        op->cleaning = NULL;
+    }
     rli_op_leave_round(op, &op->cleaning, false);
     struct rli_round *round = mask ? rli_round_new(&engine->rounds, op->lock, RLI_RELEASE, op->lock->ttl) : NULL;
 
@@ -133,9 +161,13 @@ static void prepare_request(struct rli_op *op, struct rli_actions *a, rli_instan
         leave_line(op, a->status, now);
     if (a->leave)
         rli_queue_leave(op, now);
+    if (a->overloaded)
+        note_overload(op);
+    if (op->cleaning || op->overdue)
+        a->skip = rli_kind_is(a->kind, RLI_ENQUEUES) ? 0 : awaits_release(op->cleaning) | awaits_release(op->overdue);
     if (a->clean)
         a->clean = release_attempt(op, a->clean, a->keep, now);
-    if (a->fresh_token && !draw_token(op)) {
+    if ((a->fresh_token && !draw_token(op)) || (a->backs_up && !rli_backlog_add(op, a->urgent, now))) {
         rli_queue_leave(op, now); /* Its reservation would keep others out. */
         *a = (struct rli_actions){.finished = true, .status = RL_E_NO_MEMORY};
     }
@@ -149,6 +181,10 @@ RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_
 {
     if (may_need_a_queue(op, in))
         describe_queue(op, in, now);
+    if (in->event != RLI_VOTE || in->answer->outcome != RL_NODE_YES || in->answer->reserved)
+        rli_backlog_describe(op, in, now);
+    if (op->grace && in->event == RLI_RESUME) /* The time that the caller's own loop kept it from the servers is not lost. */
+        op->machine.acquire.attempt.deadline = rli_add(op->machine.acquire.attempt.deadline, op->grace);
     rli_acquire_step(&op->machine.acquire, now, in, out);
     if (!out->finished || out->status != RL_OK)
         keep_evidence(op, out);
@@ -178,10 +214,15 @@ RLI_HOT static void acquire_waits(struct rli_op *op, rli_instant now)
 {
     const struct rli_acquire *m = &op->machine.acquire;
 
-    if (op->line.crowd && !op->line.before && m->waiter.state == RLI_WAITER_NO_ENTRY)
+    if (op->line.crowd && !op->line.before && m->waiter.state == RLI_WAITER_NO_ENTRY && m->state != RLI_ACQUIRE_BACKLOGGED)
         leave_line(op, m->verdict, now);
     if (op->news.tell)
         report_waiting(op, now);
+}
+
+static bool acquire_is_blocked(const struct rli_op *op, const struct rli_input *in)
+{
+    return rli_acquire_is_blocked(&op->machine.acquire, in);
 }
 
 /* ---- Replies to the cleanup ------------------------------------------------------------------ */
@@ -224,6 +265,7 @@ RLI_COLD static void acquire_cleaned(struct rli_op *op, uint32_t node, struct rl
 RLI_HOT static void acquire_start(struct rli_op *op, rli_instant now)
 {
     RLI_PROBE(acquire_start, rli_lock_key(op->lock), op->lock->ttl, op->machine.acquire.wait, 0);
+    op->engine->acquisitions++;
     rli_queue_prepare(op, now);
 }
 
@@ -244,6 +286,11 @@ RLI_HOT static void acquire_finish(struct rli_op *op, int status, rli_instant no
     rli_keep_look(&op->engine->keep, op->lock, now);
     if (op->has_former && !op->conclusive && status == op->machine.acquire.verdict)
         restore_results(op);
+    op->engine->acquisitions--;
+    if (op->overdue)
+        rli_op_leave_round(op, &op->overdue, false);
+    if (op->backlog_entry)
+        rli_backlog_remove(op);
     if (op->line.crowd)
         leave_line(op, status, now);
 }
@@ -281,6 +328,7 @@ static const struct rli_op_class acquire_class = {.type = RLI_OP_ACQUIRE,
                                                   .start = acquire_start,
                                                   .step = acquire_step,
                                                   .waits = acquire_waits,
+                                                  .is_blocked = acquire_is_blocked,
                                                   .cleaned = acquire_cleaned,
                                                   .finish = acquire_finish,
                                                   .hand_over = acquire_hand_over};

@@ -86,8 +86,13 @@ bool rli_crowd_join(struct rli_crowds *crowds, struct rli_in_line *line, const c
         return true;
     if (!crowd && !(crowd = found(crowds, key, key_len)))
         return false;
-    for (before = crowd->last; before && before != crowd->first && before->since > since;)
-        before = before->before;
+    if (since == RLI_GONE) {
+        for (before = crowd->first; before && before->behind && before->behind->since == RLI_GONE;)
+            before = before->behind;
+    } else {
+        for (before = crowd->last; before && before != crowd->first && before->since > since;)
+            before = before->before;
+    }
     *line = (struct rli_in_line){.crowd = crowd, .before = before, .behind = before ? before->behind : NULL, .since = since};
     *(before ? &before->behind : &crowd->first) = line;
     *(line->behind ? &line->behind->before : &crowd->last) = line;

@@ -27,7 +27,8 @@ struct rli_crowds {           /* of a client; all 0: there are none */
 /* Who stands first for the lock with that key? NULL: nobody waits for it. */
 struct rli_in_line *rli_crowd_first(const struct rli_crowds *crowds, const char *key, size_t key_len);
 
-/* It stands in line, behind those who came earlier and behind the first. False: out of memory; never where there is a first one. */
+/* It stands in line, behind those who came earlier and behind the first. False: out of memory; never where there is a first one.
+ * With `since` RLI_GONE it does not have to walk past the others. */
 bool rli_crowd_join(struct rli_crowds *crowds, struct rli_in_line *line, const char *key, size_t key_len, rli_instant since);
 
 /* It stands there no more, if it did. If it was the first, the next one is to be called, or `all`. */

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 redlatch_sources += files(
   'acquire_op.c',
+  'backlog.c',
   'check_op.c',
   'crowd.c',
   'debts.c',

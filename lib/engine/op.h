@@ -29,7 +29,8 @@ struct rli_op_class {
     void (*step)(struct rli_op *op, rli_instant now, struct rli_input *in, struct rli_actions *out);
     /* The request of these actions was put to `nodes`. */
     void (*sent)(const struct rli_op *op, const struct rli_actions *a, uint32_t nodes, rli_instant now);
-    void (*waits)(struct rli_op *op, rli_instant now); /* after each step but the last */
+    void (*waits)(struct rli_op *op, rli_instant now);                       /* after each step but the last */
+    bool (*is_blocked)(const struct rli_op *op, const struct rli_input *in); /* must it stay in the backlog? */
     /* A node has answered the round `cleaning`. The machine gets the answer next. */
     void (*cleaned)(struct rli_op *op, uint32_t node, struct rli_answer *answer);
     void (*finish)(struct rli_op *op, int status, rli_instant now);   /* before `done` is called */
@@ -44,15 +45,17 @@ struct rli_op {
     const struct rli_op_class *cls;
     rl_lock *lock; /* NULL for a query, which has `args` instead */
     struct rli_query_args *args;
-    struct rli_round *round;    /* the current one */
-    struct rli_round *cleaning; /* acquire: the clean-up of the attempt that failed last */
-    struct rli_round *fencing;  /* acquire: confirmations, or the mint, of the current attempt */
-    struct rli_ticket *ticket;  /* acquire: its place in the lock's queue */
-    struct rli_in_line line;    /* ... and among those of this client who wait for it */
-    bool with_text;             /* keep the servers' words: there is a report to fill */
-    bool whole_script;          /* send the script's text, so that no later request overtakes a retry after NOSCRIPT */
-    bool repairs;               /* it only reads, but records a data loss that it finds (R3) */
-    bool no_wait;               /* at its deadline, requests that were sent stay pending */
+    struct rli_round *round;                 /* the current one */
+    struct rli_round *cleaning;              /* acquire: the clean-up of the attempt that failed last */
+    struct rli_round *overdue;               /* acquire: an earlier clean-up that some node has not answered yet */
+    struct rli_backlog_entry *backlog_entry; /* acquire: while its next request waits for room */
+    struct rli_round *fencing;               /* acquire: confirmations, or the mint, of the current attempt */
+    struct rli_ticket *ticket;               /* acquire: its place in the lock's queue */
+    struct rli_in_line line;                 /* ... and among those of this client who wait for it */
+    bool with_text;                          /* keep the servers' words: there is a report to fill */
+    bool whole_script;                       /* send the script's text, so that no later request overtakes a retry after NOSCRIPT */
+    bool repairs;                            /* it only reads, but records a data loss that it finds (R3) */
+    bool no_wait;                            /* at its deadline, requests that were sent stay pending */
     bool finished;
     bool has_former; /* the second half of `results` is in use */
     bool conclusive; /* acquire: the first half gave the verdict */
@@ -106,6 +109,15 @@ struct rli_task {
     bool (*busy)(const struct rli_task *task);            /* does it await a reply that no caller waits for? */
 };
 
+struct rli_backlog { /* see backlog.h */
+    struct rli_task task;
+    struct rli_backlog_queue *queues;
+    struct rli_crowds names;
+    size_t count;
+    rli_instant due;
+    bool serving;
+};
+
 struct rli_engine { /* what the operations of a client work with; the functions on the whole of it are in engine.h */
     struct rli_env *env;
     struct rli_voter *voters;
@@ -114,6 +126,8 @@ struct rli_engine { /* what the operations of a client work with; the functions 
     struct rli_keep keep;
     struct rli_tickets tickets;
     struct rli_heat heat;
+    struct rli_backlog backlog;
+    size_t acquisitions;               /* started and not finished */
     struct rli_crowds crowds;          /* waiters for exclusive locks */
     struct rli_crowds shared_crowds;   /* waiters for read locks and permits, each with a queue entry of its own */
     uint64_t identities[RL_MAX_NODES]; /* of the nodes' servers, the same in every client ... */

@@ -263,6 +263,18 @@ static rli_span full_life(const struct rli_slot *slot)
     return rli_max(slot->ttl, slot->lock->ttl) + rli_lock_delay(slot->lock);
 }
 
+/* Only the requests of acquisitions are limited: whatever keeps or ends a lock is always sent (FC1). */
+static uint8_t weight_of(const struct rli_round *round)
+{
+    const rl_lock *lock = round->slots->lock;
+
+    if (!rli_kind_is(round->kind, RLI_ACQUIRES) || round->kind == RLI_TOP_UP)
+        return 0;
+    if (lock->type == RLI_MUTEX)
+        return 1;
+    return rli_lock_type(lock)->shares ? RLI_HOLDER_LIST_WEIGHT : (uint8_t)rli_keys_count(rli_lock_key(lock));
+}
+
 /* What the round's requests to all voters have in common. */
 static struct rli_request common_request(struct rli_round *round, rli_instant deadline)
 {
@@ -275,6 +287,7 @@ static struct rli_request common_request(struct rli_round *round, rli_instant de
                                 .cleans = rli_kind_is(round->kind, RLI_CLEANS),
                                 .proves = may_prove(round) && life,
                                 .listens = rli_kind_is(round->kind, RLI_LISTENS) && !(round->ticket && round->ticket->lasts),
+                                .weight = weight_of(round),
                                 .sent = RLI_GONE,
                                 .deadline = deadline,
                                 .life = life,
@@ -570,7 +583,8 @@ RLI_HOT static bool is_unfit(const struct rli_round *round, uint32_t node, struc
     return true;
 }
 
-bool rli_round_refuses(const struct rli_round *round, uint32_t node, rli_instant now, struct rli_answer *ret)
+/* Why the node does not take the request now; false: it does. */
+static bool refuses(const struct rli_round *round, uint32_t node, rli_instant now, struct rli_answer *ret)
 {
     const struct rli_rounds *rounds = round->rounds;
     const rl_lock *lock = round->kind == RLI_RENEW ? NULL : round->slots->lock;
@@ -583,9 +597,24 @@ bool rli_round_refuses(const struct rli_round *round, uint32_t node, rli_instant
         return true;
     if (rli_node_refuses(route, rli_kind_is(round->kind, RLI_CLEANS), touched, needed, now, ret))
         return true;
+    if (round->skips & rli_bit(node) || (rli_node_load(route) && weight_of(round) && rli_node_is_overloaded(route, now))) {
+        *ret = rli_answer_lost(RL_NODE_LATE, 0);
+        return true;
+    }
     if (round->kind == RLI_TOP_UP && lock->e[node] > now) /* it is still ours there, whatever the node forgot */
         return false;
     return rli_node_distrusts(route, life_of(round), now, ret) && !rli_node_defers(route, intent_of(round), life_of(round), now);
+}
+
+struct rli_answer rli_round_refusal(const struct rli_round *round, uint32_t node, rli_instant now)
+{
+    struct rli_answer why;
+
+    if (round->no_memory & rli_bit(node))
+        return rli_answer_lost(RL_NODE_UNREACHABLE, ENOMEM);
+    if (refuses(round, node, now, &why))
+        return why;
+    return rli_answer_lost(round->kind == RLI_RELEASE ? RL_NODE_LATE : RL_NODE_NOT_ASKED, 0);
 }
 
 RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_instant deadline, rli_instant now)
@@ -615,13 +644,15 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
             continue;
         rli_voter_refresh(&rounds->voters[i], false, now);
         round->requests[i].route = new_route(round, i);
-        if (!rli_round_refuses(round, i, now, &why)) {
+        if (!refuses(round, i, now, &why)) {
             struct rli_request *request = open_request(round, i, &common);
             if (rli_node_send(request->route, request, alike & rli_bit(i) ? bytes : NULL, size, now)) {
                 round->waits |= request->state == RLI_REQUEST_WAITING;
                 continue;
             }
-            why.outcome = RL_NODE_UNREACHABLE;
+            why.outcome = RL_NODE_NOT_ASKED; /* It is not the server's fault. */
+            if (!request->listens || rli_node_channel(request->route))
+                round->no_memory |= rli_bit(i);
         }
         round->open &= ~rli_bit(i);
         refused |= rli_bit(i);

@@ -52,6 +52,8 @@ struct rli_round {
     enum rli_question question;  /* RLI_ASK */
     int64_t record;              /* RLI_DESIGNATE */
     uint32_t open;               /* requests without an answer yet */
+    uint32_t skips;              /* nodes that are not asked, because they owe the answer to an earlier release (FC3) */
+    uint32_t no_memory;          /* nodes for whose request there was none */
     bool whole_script;           /* EVAL from the start */
     bool debt;                   /* a release that a node was still owed ... */
     bool again;                  /* ... for the second time */
@@ -137,8 +139,8 @@ void rli_round_sent(struct rli_round *round, uint32_t node, rli_instant now);
 /* Puts its request to the nodes in the mask; returns those that it could not be put to. */
 uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_instant deadline, rli_instant now);
 
-/* Why such a node does not take it now; false: it does. */
-bool rli_round_refuses(const struct rli_round *round, uint32_t node, rli_instant now, struct rli_answer *ret);
+/* Why such a node did not take it. */
+RLI_COLD struct rli_answer rli_round_refusal(const struct rli_round *round, uint32_t node, rli_instant now);
 
 /* Its requests that wait for a connection are taken back. */
 RLI_COLD void rli_round_withdraw(struct rli_round *round);

@@ -2,6 +2,7 @@
 /* votes.c - see votes.h. */
 #include "engine/votes.h"
 
+#include "engine/backlog.h"
 #include "engine/queue.h"
 #include "engine/run.h"
 #include "os/probe.h"
@@ -56,7 +57,7 @@ static void op_vote(struct rli_op *op, const struct rli_round *round, uint32_t n
         if (answer->outcome != RL_NODE_YES)
             rli_op_note_fencing(op, node, answer);
         rli_op_step(op, &(struct rli_input){.event = RLI_FENCED, .node = node, .answer = answer}, now);
-    } else {
+    } else if (round == op->cleaning) {
         op->cls->cleaned(op, node, answer);
         rli_op_step(op, &(struct rli_input){.event = RLI_CLEANED, .node = node, .answer = answer}, now);
     }
@@ -69,6 +70,7 @@ RLI_HOT static void count_vote(struct rli_request *request, struct rli_answer *a
     uint32_t node = request->node;
 
     request->state = RLI_REQUEST_IDLE;
+    rli_backlog_wake(&engine_of(round)->backlog);
     engine_of(round)->voters[node].counts.requests[answer->outcome]++;
     engine_of(round)->voters[node].counts.put_back += answer->outcome == RL_NODE_YES && rli_round_kind(round, node) == RLI_TOP_UP;
     if (round->kind == RLI_RENEW) {
