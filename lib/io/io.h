@@ -8,6 +8,7 @@
 #include "io/tls.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 
 /* ---- pump.c ---------------------------------------------------------------------------------- */
 
@@ -58,7 +59,9 @@ struct rli_waiter { /* on the stack of a thread that waits */
     struct rli_waiter *next, **link;
     bool done;
     struct rli_poll *asleep; /* in whose list of sleepers it is, or NULL */
-    pthread_cond_t woken;
+    bool called;             /* `woken` has been posted, or will be */
+    struct rli_waiter *next_called;
+    sem_t woken;
 };
 
 /* The keeper is a thread that sees to renewals: it drives while one is under way, or a connection in the making is waited for, and nobody
@@ -75,7 +78,8 @@ struct rli_poll {
     pthread_mutex_t *mutex; /* the client's */
     struct rli_keeper keeper;
     struct rli_waiter *sleepers, **last;
-    uint32_t rising; /* sleepers that are done, and have not got the mutex yet */
+    uint32_t rising;                          /* sleepers that are done, and have not got the mutex yet */
+    struct rli_waiter *called, **last_called; /* The driver wakes these at the end of its turn. last_called: NULL at other times */
     bool driving;
     const struct rli_waiter *driver;      /* while driving: whom it drives for, or NULL */
     rli_instant driven_until;             /* ... and when it looks up at the latest */

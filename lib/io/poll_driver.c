@@ -227,6 +227,7 @@ RLI_HOT static rli_instant wait_by_reading(struct rli_poll *poll, struct rli_nod
     pthread_mutex_lock(mutex);
     rli_link_let_go(link);
     poll->pump.lent = poll->driving = false;
+    poll->last_called = &poll->called;
     poll->silent = n == 0;
     now = rli_now();
     if (serial == link->serial && link->fd >= 0)
@@ -254,10 +255,39 @@ static rli_instant wait_by_polling(struct rli_poll *poll)
     pthread_mutex_lock(poll->mutex);
     rli_pump_let_go(&poll->pump);
     poll->silent = poll->driving = false;
+    poll->last_called = &poll->called;
     now = rli_now();
     if (ready > 0)
         handle_ready(poll, fds, count, now);
     return now;
+}
+
+static void call(struct rli_poll *poll, struct rli_waiter *waiter)
+{
+    if (waiter->called)
+        return;
+    waiter->called = true;
+    if (!poll->last_called) {
+        sem_post(&waiter->woken);
+        return;
+    }
+    waiter->next_called = NULL;
+    *poll->last_called = waiter;
+    poll->last_called = &waiter->next_called;
+}
+
+/* The mutex is free meanwhile. Otherwise each thread would wake only to go to sleep on it. */
+RLI_COLD static void wake_called(struct rli_poll *poll)
+{
+    struct rli_waiter *waiter = poll->called;
+
+    poll->called = NULL;
+    pthread_mutex_unlock(poll->mutex);
+    for (struct rli_waiter *next; waiter; waiter = next) {
+        next = waiter->next_called;
+        sem_post(&waiter->woken);
+    }
+    pthread_mutex_lock(poll->mutex);
 }
 
 /* One turn: wait, read, judge, write. */
@@ -282,6 +312,9 @@ RLI_HOT static void turn(struct rli_poll *poll, const struct rli_waiter *waiter,
     rli_pump_flush(&poll->pump, now);
     if (poll->keeper.resting && keeper_watches_closed(poll))
         call_keeper(poll);
+    poll->last_called = NULL;
+    if (poll->called)
+        wake_called(poll);
 }
 
 RLI_COLD static void sleep_until_woken(struct rli_poll *poll, struct rli_waiter *waiter)
@@ -290,12 +323,16 @@ RLI_COLD static void sleep_until_woken(struct rli_poll *poll, struct rli_waiter 
     waiter->link = poll->last;
     *poll->last = waiter;
     poll->last = &waiter->next;
-    pthread_cond_init(&waiter->woken, NULL);
+    sem_init(&waiter->woken, 0, 0);
+    waiter->called = false;
     waiter->asleep = poll;
-    pthread_cond_wait(&waiter->woken, poll->mutex);
+    pthread_mutex_unlock(poll->mutex);
+    while (sem_wait(&waiter->woken) != 0) /* A signal has interrupted it. */
+        ;
+    pthread_mutex_lock(poll->mutex);
     waiter->asleep = NULL;
     poll->rising -= waiter->done;
-    pthread_cond_destroy(&waiter->woken);
+    sem_destroy(&waiter->woken);
     *waiter->link = waiter->next;
     if (waiter->next)
         waiter->next->link = waiter->link;
@@ -303,11 +340,11 @@ RLI_COLD static void sleep_until_woken(struct rli_poll *poll, struct rli_waiter 
         poll->last = waiter->link;
 }
 
-/* Somebody else must drive now, if anybody waits. */
-static void hand_over(const struct rli_poll *poll)
+/* Somebody else must drive now, if anybody waits. A thread that is rising will come here itself. */
+static void hand_over(struct rli_poll *poll)
 {
-    if (!poll->driving && poll->sleepers)
-        pthread_cond_signal(&poll->sleepers->woken);
+    if (!poll->driving && !poll->rising && poll->sleepers)
+        call(poll, poll->sleepers);
 }
 
 void rli_poll_wait(struct rli_poll *poll, struct rli_waiter *waiter)
@@ -335,7 +372,7 @@ void rli_waiter_done(struct rli_waiter *waiter)
 {
     if (waiter->asleep && !waiter->done) {
         waiter->asleep->rising++;
-        pthread_cond_signal(&waiter->woken);
+        call(waiter->asleep, waiter);
     }
     waiter->done = true;
 }
