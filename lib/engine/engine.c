@@ -86,10 +86,9 @@ static void drop(struct rli_request *request)
 static void choose_scripts(struct rli_env *env)
 {
     static const enum rli_script_id basic[] = {RLI_SCRIPT_RELEASE, RLI_SCRIPT_EXTEND, RLI_SCRIPTS};
-    static const enum rli_script_id fence[] = {
-        RLI_SCRIPT_RENEW,         RLI_SCRIPT_GRANT,          RLI_SCRIPT_CONFIRM, RLI_SCRIPT_MINT,
-        RLI_SCRIPT_FENCED_TOP_UP, RLI_SCRIPT_FENCED_RELEASE, RLI_SCRIPT_STORE,   RLI_SCRIPTS};
-    static const enum rli_script_id queue[] = {RLI_SCRIPT_PASS, RLI_SCRIPT_WAIT,    RLI_SCRIPT_LEAVE, RLI_SCRIPT_TAKE,
+    static const enum rli_script_id fence[] = {RLI_SCRIPT_RENEW,         RLI_SCRIPT_GRANT, RLI_SCRIPT_CONFIRM, RLI_SCRIPT_MINT,
+                                               RLI_SCRIPT_FENCED_TOP_UP, RLI_SCRIPT_RAISE, RLI_SCRIPT_STORE,   RLI_SCRIPTS};
+    static const enum rli_script_id queue[] = {RLI_SCRIPT_WAIT, RLI_SCRIPT_LEAVE,   RLI_SCRIPT_TAKE,
                                                RLI_SCRIPT_KEEP, RLI_SCRIPT_INSPECT, RLI_SCRIPTS};
 
     rli_env_preload(env, basic);
@@ -97,7 +96,6 @@ static void choose_scripts(struct rli_env *env)
         rli_env_preload(env, fence);
     if (env->queue)
         rli_env_preload(env, queue);
-    env->preload[RLI_SCRIPT_FENCED_PASS] = env->fence && env->queue;
 }
 
 bool rli_engine_init(struct rli_engine *engine, struct rli_env *env, const struct rli_url *urls, uint32_t renew_batch)

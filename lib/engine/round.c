@@ -702,3 +702,14 @@ rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_round *renewa
     rli_round_free_if_done(round);
     return deadline;
 }
+
+RLI_COLD void rli_round_follow_up(struct rli_rounds *rounds, rl_lock *lock, enum rli_kind kind, uint32_t node, rli_instant now)
+{
+    struct rli_round *round = rli_round_new(rounds, lock, kind, lock->ttl);
+
+    if (!round)
+        return;
+    round->whole_script = kind == RLI_RAISE && !rounds->env->preload[RLI_SCRIPT_RAISE];
+    rli_round_put(round, rli_bit(node), rli_add(now, rounds->env->terms.node_timeout), now);
+    rli_round_free_if_done(round);
+}

@@ -150,4 +150,7 @@ RLI_COLD void rli_round_withdraw(struct rli_round *round);
 rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_round *renewal, struct rli_slot *slot, uint32_t mask,
                              rli_span ttl, rli_instant now);
 
+/* Sends one node a request about the lock that nobody waits for, and that nothing depends on. */
+void rli_round_follow_up(struct rli_rounds *rounds, rl_lock *lock, enum rli_kind kind, uint32_t node, rli_instant now);
+
 #endif

@@ -63,6 +63,19 @@ static void op_vote(struct rli_op *op, const struct rli_round *round, uint32_t n
     }
 }
 
+/* May the server's counter be below the lock's fencing token (design 5, step 5)? A grant that the acquisition still waits for is
+ * confirmed instead. A server whose release finds our key has granted it, or has had a top-up. */
+static bool has_missed_fence(const struct rli_round *round, const struct rli_answer *answer)
+{
+    const rl_lock *lock = round->slots->lock;
+
+    if (round->rounds->env->terms.nodes == 1 || !lock || lock->mode != RLI_FENCE_QUORUM || !rl_lock_fence(lock))
+        return false;
+    if (round->kind == RLI_GRANT)
+        return !round->op && answer->outcome == RL_NODE_YES && answer->fence < rl_lock_fence(lock);
+    return round->kind == RLI_RELEASE && (answer->outcome == RL_NODE_ABSENT || answer->outcome == RL_NODE_HELD_BY_OTHER);
+}
+
 /* A node has answered, or never will. values: of a renewal, what it said of each lock; or NULL. */
 RLI_HOT static void count_vote(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now)
 {
@@ -84,6 +97,8 @@ RLI_HOT static void count_vote(struct rli_request *request, struct rli_answer *a
     if (round->kind == RLI_EXTEND && answer->outcome == RL_NODE_HELD_BY_OTHER)
         round->slots->lock->taken_over = true;
     rli_queue_notice(engine_of(round), round, answer, now);
+    if (has_missed_fence(round, answer))
+        rli_round_follow_up(round->rounds, round->slots->lock, RLI_RAISE, node, now);
     if (round->op)
         op_vote(round->op, round, node, answer, now);
     else if (round->renewal)

@@ -63,18 +63,11 @@ static void extend_all(struct rli_command *command, const struct rli_subject *su
         rli_command_renew_for(command, subject->token, subject->token_len, ttl);
 }
 
-static void release_all(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
+static void release_all(struct rli_command *command, const struct rli_subject *subject, bool whole)
 {
-    bool fenced = rli_heals_counters(subject);
-
-    eval_all(command, RLI_SCRIPT_RELEASE_ALL, whole, subject, LOCKS | (fenced ? COUNTERS : 0) | (subject->queue ? QUEUES : 0));
-    rli_arg(command, subject->token, subject->token_len);
-    rli_arg_number(command, rli_keys_count(subject->key));
-    if (!fenced)
-        return;
-    rli_arg_number(command, subject->fence);
-    rli_arg_number(command, rli_counter_px(ttl));
-    mark_legacy(command, subject);
+    eval_all(command, RLI_SCRIPT_RELEASE, whole, subject, LOCKS | (subject->queue ? QUEUES : 0));
+    for (uint32_t i = 0; i < rli_keys_count(subject->key); i++)
+        rli_arg(command, subject->token, subject->token_len);
 }
 
 RLI_COLD static void build(struct rli_command *command, enum rli_kind kind, const struct rli_subject *subject, rli_span ttl,
@@ -84,7 +77,7 @@ RLI_COLD static void build(struct rli_command *command, enum rli_kind kind, cons
     if (kind == RLI_EXTEND) {
         extend_all(command, subject, ttl, whole);
     } else if (kind == RLI_RELEASE) {
-        release_all(command, subject, ttl, whole);
+        release_all(command, subject, whole);
     } else if (kind == RLI_PLACE) {
         eval_all(command, RLI_SCRIPT_WAIT, whole, subject, LOCKS | QUEUES);
         rli_arg_wait(command, subject, 0, ttl);
@@ -174,6 +167,6 @@ RLI_COLD static struct rli_answer decode(enum rli_kind kind, const struct rli_re
     return answer;
 }
 
-static const enum rli_script_id scripts[] = {RLI_SCRIPT_RENEW, RLI_SCRIPT_TAKE_ALL, RLI_SCRIPT_RELEASE_ALL, RLI_SCRIPTS};
+static const enum rli_script_id scripts[] = {RLI_SCRIPT_RENEW, RLI_SCRIPT_TAKE_ALL, RLI_SCRIPTS};
 
 const struct rli_lock_type rli_multi = {.build = build, .decode = decode, .scripts = scripts, .several_names = true};

@@ -52,20 +52,6 @@ RLI_COLD static void top_up(struct rli_command *command, const struct rli_subjec
     rli_arg_number(command, rli_counter_px(ttl));
 }
 
-static void release(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
-{
-    bool fenced = rli_heals_counters(subject);
-
-    if (subject->queue)
-        rli_arg_eval(command, fenced ? RLI_SCRIPT_FENCED_PASS : RLI_SCRIPT_PASS, whole, subject);
-    else
-        rli_arg_eval(command, fenced ? RLI_SCRIPT_FENCED_RELEASE : RLI_SCRIPT_RELEASE, whole, subject);
-    if (fenced) {
-        rli_arg_number(command, subject->fence);
-        rli_arg_number(command, rli_counter_px(ttl));
-    }
-}
-
 void rli_mutex_build(struct rli_command *command, enum rli_kind kind, const struct rli_subject *subject, rli_span ttl, bool whole)
 {
     rli_command_begin(command);
@@ -84,7 +70,7 @@ void rli_mutex_build(struct rli_command *command, enum rli_kind kind, const stru
         rli_arg_number(command, ttl / RLI_MS);
         break;
     case RLI_RELEASE:
-        release(command, subject, ttl, whole);
+        rli_arg_eval(command, RLI_SCRIPT_RELEASE, whole, subject);
         break;
     case RLI_CONFIRM:
         rli_arg_eval(command, RLI_SCRIPT_CONFIRM, whole, subject);

@@ -72,15 +72,6 @@ static void restore(struct rli_command *command, const struct rli_subject *subje
         add_fence(command, subject, ttl);
 }
 
-static void release(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
-{
-    bool fenced = rli_heals_counters(subject);
-
-    begin(command, "release", QUEUE | TOKEN | (fenced ? COUNTER : 0), subject, whole);
-    if (fenced)
-        add_fence(command, subject, ttl);
-}
-
 static void build(struct rli_command *command, enum rli_kind kind, const struct rli_subject *subject, rli_span ttl, bool whole)
 {
     switch (kind) {
@@ -97,7 +88,7 @@ static void build(struct rli_command *command, enum rli_kind kind, const struct 
         rli_arg_number(command, ttl / RLI_MS);
         break;
     case RLI_RELEASE:
-        release(command, subject, ttl, whole);
+        begin(command, "release", QUEUE | TOKEN, subject, whole);
         break;
     case RLI_CONFIRM:
         begin(command, "confirm", COUNTER | TOKEN, subject, whole);

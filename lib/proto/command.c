@@ -68,27 +68,24 @@ void rli_command_read_canary(struct rli_command *command, const char *key)
 
 /* ---- Arguments of scripts ---------------------------------------------------------------------------------------------------- */
 
-/* Which keys each script has beside the lock's, and whether our token is its first argument. */
+/* Which keys each script has beside the lock's, and whether our token is its first argument. A subject without a queue leaves that out. */
 enum { COUNTER = 1, QUEUE = 2, TOKEN = 4 };
 static const uint8_t begins_with[RLI_SCRIPTS] = {
-    [RLI_SCRIPT_RELEASE] = TOKEN,
+    [RLI_SCRIPT_RELEASE] = QUEUE | TOKEN,
     [RLI_SCRIPT_EXTEND] = TOKEN,
     [RLI_SCRIPT_GRANT] = COUNTER | TOKEN,
     [RLI_SCRIPT_CONFIRM] = COUNTER | TOKEN,
     [RLI_SCRIPT_MINT] = COUNTER,
     [RLI_SCRIPT_RAISE] = COUNTER,
     [RLI_SCRIPT_FENCED_TOP_UP] = COUNTER | TOKEN,
-    [RLI_SCRIPT_FENCED_RELEASE] = COUNTER | TOKEN,
     [RLI_SCRIPT_STORE] = COUNTER,
-    [RLI_SCRIPT_PASS] = QUEUE | TOKEN,
-    [RLI_SCRIPT_FENCED_PASS] = COUNTER | QUEUE | TOKEN,
     [RLI_SCRIPT_WAIT] = QUEUE,
     [RLI_SCRIPT_LEAVE] = QUEUE,
     [RLI_SCRIPT_TAKE] = TOKEN,
     [RLI_SCRIPT_KEEP] = TOKEN,
     [RLI_SCRIPT_TRY_QUEUE] = QUEUE,
     [RLI_SCRIPT_PROCLAIM] = COUNTER | TOKEN,
-    [RLI_SCRIPT_SHORTEN] = TOKEN,
+    [RLI_SCRIPT_SHORTEN] = QUEUE | TOKEN,
     [RLI_SCRIPT_LEADER] = COUNTER,
 };
 
@@ -104,12 +101,11 @@ void rli_arg_legacy_keys(struct rli_command *command, const char *legacy)
 
 void rli_arg_eval(struct rli_command *command, enum rli_script_id id, bool whole, const struct rli_subject *subject)
 {
-    static const char *const counts[] = {"1", "2", "2", "3"};
-    unsigned what = begins_with[id] | (id == RLI_SCRIPT_SHORTEN && subject->queue ? QUEUE : 0U);
+    unsigned what = begins_with[id] & (subject->queue ? ~0U : ~(unsigned)QUEUE);
     bool legacy = what & COUNTER && subject->legacy;
 
     rli_arg_script(command, id, whole);
-    rli_arg_word(command, !legacy ? counts[what & (COUNTER | QUEUE)] : what & QUEUE ? "4" : "3");
+    rli_arg_word(command, legacy ? "3" : what & (COUNTER | QUEUE) ? "2" : "1"); /* No script has both. */
     rli_arg(command, subject->key, subject->key_len);
     if (what & COUNTER)
         rli_arg(command, subject->counter, subject->counter_len);
@@ -143,11 +139,6 @@ void rli_arg_raise(struct rli_command *command, const struct rli_subject *subjec
     rli_arg_number(command, rli_counter_px(ttl));
     rli_arg_number(command, first);
     rli_arg_number(command, count);
-}
-
-bool rli_heals_counters(const struct rli_subject *subject)
-{
-    return subject->mode == RLI_FENCE_QUORUM && subject->fence && subject->nodes > 1;
 }
 
 RLI_COLD void rli_arg_wait(struct rli_command *command, const struct rli_subject *subject, size_t token_len, rli_span ttl)

@@ -128,8 +128,6 @@ void rli_arg_raise(struct rli_command *command, const struct rli_subject *subjec
 int64_t rli_counter_px(rli_span ttl);
 /* Nodes that are to agree on a counter round the clock down to so many microseconds. */
 int64_t rli_counter_grain(const struct rli_subject *subject);
-/* Does its release raise the counter to the fencing token, for nodes that were away? */
-bool rli_heals_counters(const struct rli_subject *subject);
 
 /* ---- Whole commands ---- */
 

@@ -20,10 +20,7 @@ enum rli_script_id {
     RLI_SCRIPT_CONFIRM,
     RLI_SCRIPT_MINT,
     RLI_SCRIPT_FENCED_TOP_UP,
-    RLI_SCRIPT_FENCED_RELEASE,
     RLI_SCRIPT_STORE,
-    RLI_SCRIPT_PASS, /* a release that passes the lock on to the next in the queue */
-    RLI_SCRIPT_FENCED_PASS,
     RLI_SCRIPT_WAIT,
     RLI_SCRIPT_LEAVE,
     RLI_SCRIPT_TAKE,
@@ -33,7 +30,6 @@ enum rli_script_id {
     RLI_SCRIPT_ENROL,     /* writes the canary (trust.h) */
     /* About several locks at once: KEYS are those of the locks, then come all counters, then all queues. */
     RLI_SCRIPT_TAKE_ALL,
-    RLI_SCRIPT_RELEASE_ALL,
     RLI_SCRIPT_CONFIRM_ALL,
     RLI_SCRIPT_MINT_ALL,
     RLI_SCRIPT_PROCLAIM, /* elections */

@@ -259,6 +259,19 @@ static bool only_reads(const char *command)
     return false;
 }
 
+/* EXISTS and DEL. */
+static struct answer count_keys(struct keys *keys, int argc, char **argv)
+{
+    int64_t count = 0;
+
+    for (int i = 1; i < argc; i++) {
+        count += find(keys, argv[i]) != NULL;
+        if (argv[0][0] == 'D')
+            keys_remove(keys, argv[i]);
+    }
+    return answer_integer(count);
+}
+
 struct answer keys_command(struct keys *keys, int argc, char **argv)
 {
     struct key *key = argc > 1 ? find(keys, argv[1]) : NULL;
@@ -275,13 +288,9 @@ struct answer keys_command(struct keys *keys, int argc, char **argv)
         return key ? answer_text(BULK, key->value) : (struct answer){.type = NIL};
     if (strcmp(argv[0], "PTTL") == 0)
         return answer_integer(!key ? -2 : key->expires < 0 ? -1 : key->expires - now_ms(keys));
-    if (strcmp(argv[0], "EXISTS") == 0)
-        return answer_integer(key != NULL);
+    if (strcmp(argv[0], "EXISTS") == 0 || strcmp(argv[0], "DEL") == 0)
+        return count_keys(keys, argc, argv);
     if (strcmp(argv[0], "PEXPIRE") == 0)
         return pexpire(keys, key, atoll(argv[2]));
-    if (strcmp(argv[0], "DEL") == 0) {
-        keys_remove(keys, argv[1]);
-        return answer_integer(key != NULL);
-    }
     return answer_text(ERROR, "ERR unknown command");
 }

@@ -543,7 +543,7 @@ static void note_shared_answer(int conn, int keys, char **args)
 }
 
 /* What a script said about tokens, for those who watch. */
-static void note_answer(int conn, int script, int keys, char **argv)
+static void note_answer(int conn, int script, int keys, int argc, char **argv)
 {
     if (script == RLI_SCRIPT_SHARE)
         note_shared_answer(conn, keys, argv + 3 + keys);
@@ -576,9 +576,8 @@ static void note_answer(int conn, int script, int keys, char **argv)
         say_of(conn, argv[3 + keys], false);
     if (script == RLI_SCRIPT_FENCED_TOP_UP || script == RLI_SCRIPT_TAKE || script == RLI_SCRIPT_TAKE_ALL)
         was_asked_to_set(conn, argv[3 + keys]);
-    if (script == RLI_SCRIPT_RELEASE || script == RLI_SCRIPT_FENCED_RELEASE || script == RLI_SCRIPT_PASS ||
-        script == RLI_SCRIPT_FENCED_PASS || script == RLI_SCRIPT_RELEASE_ALL)
-        was_asked_to_release(conn, argv[3 + keys]);
+    for (int i = 3 + keys; script == RLI_SCRIPT_RELEASE && i < argc; i++)
+        was_asked_to_release(conn, argv[i]);
 }
 
 static void run_script(struct server *server, int conn, int script, int argc, char **argv)
@@ -597,7 +596,7 @@ static void run_script(struct server *server, int conn, int script, int argc, ch
     push_list("ARGV", argv + 3 + keys, argc - 3 - keys);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, script_refs[script]);
     if (lua_pcall(lua, 0, 1, 0) == 0) {
-        note_answer(conn, script, keys, argv);
+        note_answer(conn, script, keys, argc, argv);
         reply_value(conn);
     } else {
         int length = snprintf(bytes, sizeof bytes, "-ERR Error running script: %.200s\r\n", lua_tostring(lua, -1));
@@ -697,11 +696,10 @@ static int script_of(char **argv)
 
 static void note_command(int server, int conn, int argc, char **argv)
 {
-    static const char *const names[RLI_SCRIPTS] = {
-        "release",   "extend",  "renew",        "grant",       "confirm",     "mint",     "top up, fenced", "release, fenced",
-        "store",     "pass",    "pass, fenced", "wait",        "leave",       "take",     "keep",           "inspect",
-        "try queue", "enrol",   "take all",     "release all", "confirm all", "mint all", "proclaim",       "leader",
-        "find",      "shorten", "designate",    "raise"};
+    static const char *const names[RLI_SCRIPTS] = {"release",        "extend",    "renew", "grant",    "confirm",     "mint",
+                                                   "top up, fenced", "store",     "wait",  "leave",    "take",        "keep",
+                                                   "inspect",        "try queue", "enrol", "take all", "confirm all", "mint all",
+                                                   "proclaim",       "leader",    "find",  "shorten",  "designate",   "raise"};
     int script;
 
     if (!world_trace)

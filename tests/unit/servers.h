@@ -13,7 +13,7 @@
 #include <errno.h>
 
 #ifndef RLT_MANY_LOCKS
-enum { MOST_SERVERS = 5, MOST_CONNS = 32, MOST_KEYS = 16, MOST_TOKENS = 4096, BUFFER = 16384 };
+enum { MOST_SERVERS = 5, MOST_CONNS = 32, MOST_KEYS = 16, MOST_TOKENS = 4096, BUFFER = 32768 };
 #else
 enum { MOST_SERVERS = 5, MOST_CONNS = 16, MOST_KEYS = 1100, MOST_TOKENS = 4096, BUFFER = 1 << 16 };
 #endif
@@ -171,7 +171,7 @@ static inline struct asked take_apart(const ts_words *w)
         assert_true(a.script != RLI_SCRIPTS && a.whole == ts_resp_is(w, "EVAL"));
         a.keys = 3;
         a.rest = 3 + atoi(w->word[2]);
-        a.token = a.script == RLI_SCRIPT_MINT || a.script == RLI_SCRIPT_LEADER ? 0 : a.rest++;
+        a.token = a.script == RLI_SCRIPT_MINT || a.script == RLI_SCRIPT_RAISE || a.script == RLI_SCRIPT_LEADER ? 0 : a.rest++;
         if (w->word[2][0] == '2')
             snprintf(a.counter, sizeof a.counter, "%.*s", (int)w->len[4], w->word[4]);
     }
@@ -240,13 +240,19 @@ static inline void serve_mint(struct server *s, struct conn *c, const struct ask
     say_number(s, c, next);
 }
 
+static inline void serve_raise(struct server *s, struct conn *c, const struct asked *a)
+{
+    put_number(s, a->counter, rli_max(counter_of(s, a->counter), argument(a, 0)), argument(a, 1));
+    say_number(s, c, 1);
+}
+
 /* What compares first: extend, release, confirm. */
 static inline void serve_compare(struct server *s, struct conn *c, const struct asked *a)
 {
     const ts_words *w = a->words;
     struct key *k = find_key(s, a->name, strlen(a->name), false);
     bool ours = k && strlen(k->token) == w->len[a->token] && memcmp(k->token, w->word[a->token], w->len[a->token]) == 0;
-    bool raises = (a->script == RLI_SCRIPT_CONFIRM && ours) || a->script == RLI_SCRIPT_FENCED_RELEASE;
+    bool raises = a->script == RLI_SCRIPT_CONFIRM && ours;
 
     if (s->hashes) {
         answer(c, "-WRONGTYPE Operation against a key holding the wrong kind of value script: 20da, on @user_script:1.\r\n");
@@ -255,7 +261,7 @@ static inline void serve_compare(struct server *s, struct conn *c, const struct 
     }
     if (raises && counter_of(s, a->counter) < argument(a, 0))
         put_number(s, a->counter, argument(a, 0), argument(a, 1));
-    if (k && !ours && (a->script == RLI_SCRIPT_RELEASE || a->script == RLI_SCRIPT_FENCED_RELEASE)) {
+    if (k && !ours && a->script == RLI_SCRIPT_RELEASE) {
         answer(c, "*2\r\n:2\r\n:%lld\r\n", (long long)((k->expires - fake.now) / MS));
         server_log(s, "2");
         return;
@@ -359,15 +365,15 @@ static inline void serve_request(struct server *s, struct conn *c, const ts_word
         [RLI_SCRIPT_CONFIRM] = "CONFIRM",
         [RLI_SCRIPT_MINT] = "MINT",
         [RLI_SCRIPT_FENCED_TOP_UP] = "FENCED-TOP-UP",
-        [RLI_SCRIPT_FENCED_RELEASE] = "FENCED-RELEASE",
-        [RLI_SCRIPT_PASS] = "PASS",
+        [RLI_SCRIPT_RAISE] = "RAISE",
         [RLI_SCRIPT_PROCLAIM] = "PROCLAIM",
         [RLI_SCRIPT_LEADER] = "LEADER",
         [RLI_SCRIPTS] = "SET",
     };
     struct asked a = take_apart(w);
+    bool passes = a.script == RLI_SCRIPT_RELEASE && *a.counter; /* its second key is the queue */
 
-    server_log(s, "%s%s%s", s->logged ? ", " : "", a.whole ? "EVAL-" : "", names[a.script]);
+    server_log(s, "%s%s%s", s->logged ? ", " : "", a.whole ? "EVAL-" : "", passes ? "PASS" : names[a.script]);
     if (a.script != RLI_SCRIPT_RENEW)
         server_log(s, " %s", a.name);
     if (a.token && a.script != RLI_SCRIPT_RENEW)
@@ -377,7 +383,7 @@ static inline void serve_request(struct server *s, struct conn *c, const ts_word
     if (says) {
         answer(c, "%s", says);
         server_log(s, "%.*s", (int)strcspn(says, " \r"), says);
-    } else if (a.script == RLI_SCRIPT_PASS && s->no_queue) {
+    } else if (passes && s->no_queue) {
         answer(c, "-NOPERM No permissions to access a key\r\n");
         server_log(s, "NOPERM");
     } else if (a.script != RLI_SCRIPTS && !a.whole && (s->forgetful || !s->loaded[a.script])) {
@@ -396,6 +402,8 @@ static inline void serve_request(struct server *s, struct conn *c, const ts_word
             serve_proclaim(s, c, &a);
         else if (a.script == RLI_SCRIPT_MINT)
             serve_mint(s, c, &a);
+        else if (a.script == RLI_SCRIPT_RAISE)
+            serve_raise(s, c, &a);
         else
             serve_compare(s, c, &a);
     }

@@ -34,8 +34,8 @@ static inline const char *script_name(const char *word, size_t length)
         [RLI_SCRIPT_CONFIRM] = {"#confirm", "@confirm"},
         [RLI_SCRIPT_MINT] = {"#mint", "@mint"},
         [RLI_SCRIPT_FENCED_TOP_UP] = {"#fenced-top-up", "@fenced-top-up"},
-        [RLI_SCRIPT_FENCED_RELEASE] = {"#fenced-release", "@fenced-release"},
         [RLI_SCRIPT_STORE] = {"#store", "@store"},
+        [RLI_SCRIPT_RAISE] = {"#raise", "@raise"},
     };
     bool whole;
     enum rli_script_id id = script_of(word, length, &whole);

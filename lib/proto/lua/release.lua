@@ -1,10 +1,54 @@
 -- SPDX-License-Identifier: MIT
--- Releases a lock that has no queue.
+-- Releases one lock or several, each whatever happens to the others, and passes each on to its first living waiter (S4.15).
 --
--- KEYS    lock
--- ARGV    token
--- Result  1 released, 0 absent, {2, PTTL, holder} another's
+-- KEYS    each lock, [each queue]
+-- ARGV    each token
+-- Result  for one lock: 1 released, 0 absent, {2, PTTL, holder} another's
+--         for several, an array: 1 released, 0 absent, 2 another's, -1 error
 
---#include release_key
+-- The usual cases come first, because the functions below are created anew on every call.
+local count, current = #ARGV, nil
+if count == 1 then
+  current = redis.call('GET', KEYS[1])
+  if current == ARGV[1] and (not KEYS[2] or redis.pcall('EXISTS', KEYS[2]) == 0) then return redis.call('DEL', KEYS[1]) end
+else
+  local keys, tokens, try, answers = KEYS, ARGV, redis.pcall, {}
+  for i = 1, count do
+    if try('GET', keys[i]) ~= tokens[i] then break end
+    answers[i] = 1
+  end
+  if answers[count] and (not keys[count + 1] or try('EXISTS', unpack(keys, count + 1)) == 0) then
+    redis.call('DEL', unpack(keys, 1, count))
+    return answers
+  end
+end
 
-return release(KEYS[1], ARGV[1])
+--#include hand_over
+--#include holder
+
+-- A holder that finds the lock reserved wakes that waiter, who may have been waiting for the other servers.
+local function release(lock, value, token, waiters)
+  if value and value ~= token then
+    if waiters then tell(reserved_for(value) or '', 'go', '') end
+    return {2, redis.call('PTTL', lock), holder(value, lock)}
+  end
+  if waiters and (count == 1 and value or redis.pcall('EXISTS', waiters) ~= 0) then
+    pass(lock, waiters)
+  elseif value then
+    redis.call('DEL', lock)
+  end
+  return value and 1 or 0
+end
+
+if count == 1 then return release(KEYS[1], current, ARGV[1], KEYS[2]) end
+
+local answers = {}
+for i = 1, count do
+  local fine, answer = pcall(function() return release(KEYS[i], redis.call('GET', KEYS[i]), ARGV[i], KEYS[count + i]) end)
+  if not fine then
+    local words = type(answer) == 'table' and answer.err or tostring(answer)
+    answer = string.find(words, 'WRONGTYPE', 1, true) and 2 or -1
+  end
+  answers[i] = type(answer) == 'table' and answer[1] or answer
+end
+return answers

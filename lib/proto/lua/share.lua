@@ -11,7 +11,7 @@ local MOST_LINES, MOST_RESERVATIONS, MOST_RESERVED_MS, WINDOW_MS = 1024, 32, 600
 -- A reader's plain take and release come first, because the functions below are created anew on every call.
 --#include sorted_list
 
-local is_plain = ARGV[1] == 'take' and ARGV[5] == '' and ARGV[6] == '' and not ARGV[7] or ARGV[1] == 'release' and not ARGV[4]
+local is_plain = ARGV[1] == 'take' and ARGV[5] == '' and ARGV[6] == '' and not ARGV[7] or ARGV[1] == 'release'
 if is_plain and string.sub(ARGV[3], 33, 34) == '/r' and (ARGV[2] ~= '1' or redis.pcall('EXISTS', KEYS[2]) == 0) then
   local reply = edit_sorted_list(KEYS[1], ARGV[3], ARGV[4])
   if reply then return reply end
@@ -20,7 +20,6 @@ end
 --#include hand_over
 --#include holder
 --#include overdue
---#include heal_counter
 --#include next_fence
 --#include raise_counters
 
@@ -358,11 +357,9 @@ function operations.confirm(token, fence, px)
   return raise_counters(counter, 1, tonumber(fence), px) or 1
 end
 
--- Removes our line and admits waiters: 1. With a fencing token it first heals the counter. A waiter whose reservation is in
--- our way is woken, since it may have been waiting for the other servers. A waiting writer is told if the key now expires
--- sooner, in case the holders that are left have died.
-function operations.release(token, fence, px)
-  if fence then heal_counter(KEYS[counter], KEYS[counter + 1], fence, px) end
+-- Removes our line and admits waiters: 1. A waiter whose reservation is in our way is woken, since it may have been waiting
+-- for the other servers. A waiting writer is told if the key now expires sooner, in case the holders that are left have died.
+function operations.release(token)
   local list = load_list(KEYS[1])
   local ours = remove(list, token)
   local line = not ours and obstacle(list, mode_of(token))

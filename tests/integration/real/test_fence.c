@@ -716,6 +716,8 @@ static void a_release_heals(void **state)
     ts_command(P3, "SET {rl:heal}:fence 7");
     ts_command(P3, "SET rl:heal another's PX %d", LONG); /* it does not even grant */
     int64_t fence = cycle(client, "heal");
+    rl_client_free(client); /* It reads the slowest server's answer only in a later call. */
+    client = fencing(p.urls, RL_FENCE_QUORUM, 0);
     await_counter(P3, "{rl:heal}:fence", fence);
     ts_equal(counter(P3, "{rl:heal}:fence"), fence);
     ts_between(ts_pttl(P3, "{rl:heal}:fence"), 86400000 - 60000, 86400000);

@@ -159,9 +159,10 @@ static void check_lagging_counter_is_raised(take_fn *take_it, uint32_t queue)
     ts_check(ts_eventually(SOON, extension_reaches_all, lock), "the top-up left the legacy counter behind");
 
     plant_counter(key, 3, 1);
+    ts_del(P3, "rl:account{7}");
     ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client); /* It reads the slowest server's answer only in a later call. */
     ts_check(ts_eventually(SOON, third_at, &token), "the release left the legacy counter behind");
-    rl_client_free(client);
 }
 
 static void a_lagging_legacy_counter_is_raised(void **state)

@@ -208,6 +208,24 @@ static void a_release_heals_nodes_that_were_away(void **state)
     end();
 }
 
+/* Design 5, step 5: a grant that comes after the quorum is not confirmed. Only a server that is behind gets an extra command. */
+static void a_late_grant_below_the_token_is_raised(void **state)
+{
+    (void)state;
+    begin_fenced(3, RL_FENCE_QUORUM, 0);
+    set_counters(far, far, far - 5);
+    s2->mute = true;
+    rl_lock *lock = hold("a", 1000);
+    forget_logs();
+    s2->mute = false;
+    settle();
+    assert_int_equal(let_go(lock), RL_OK);
+    expect_log(0, "RELEASE a#1 1");
+    expect_log(2, "RAISE a 1, RELEASE a#1 1");
+    expect_counters(far + 1, far + 1, far + 1);
+    end();
+}
+
 /* S5.3: a top-up first raises the counter. */
 static void a_top_up_raises_the_counter(void **state)
 {
@@ -268,9 +286,8 @@ static void scripts_of_the_fence_are_sent_whole_at_need(void **state)
     set_counters(far, far + 5, far);
     rl_lock *lock = hold("a", 1000);
     assert_int_equal(let_go(lock), RL_OK);
-    expect_log(0,
-               "GRANT a#1 NOSCRIPT, EVAL-GRANT a#1 1000000000000001, CONFIRM a#1 NOSCRIPT, EVAL-CONFIRM a#1 1, FENCED-RELEASE a#1 "
-               "NOSCRIPT, EVAL-FENCED-RELEASE a#1 1");
+    expect_log(0, "GRANT a#1 NOSCRIPT, EVAL-GRANT a#1 1000000000000001, CONFIRM a#1 NOSCRIPT, EVAL-CONFIRM a#1 1, RELEASE a#1 "
+                  "NOSCRIPT, EVAL-RELEASE a#1 1");
     end();
 }
 
@@ -454,6 +471,7 @@ int main(void)
         cmocka_unit_test(a_grant_beyond_the_token_never_counts),
         cmocka_unit_test(after_success_every_grant_counts),
         cmocka_unit_test(a_release_heals_nodes_that_were_away),
+        cmocka_unit_test(a_late_grant_below_the_token_is_raised),
         cmocka_unit_test(a_top_up_raises_the_counter),
         cmocka_unit_test(a_node_without_a_usable_counter_votes_against),
         cmocka_unit_test(a_single_node_mints_as_it_grants),

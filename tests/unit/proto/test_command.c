@@ -187,9 +187,9 @@ static void confirming_and_minting(void **state)
     }
 }
 
-/* S5.3: with a quorum fence a top-up first raises the counter. Design 5, step 5: so does a release, among several nodes. Otherwise, and
- * before the token is known, they are as without a fence. */
-static void top_up_and_release_carry_the_token(void **state)
+/* S5.3: with a quorum fence a top-up first raises the counter. Otherwise, and before the token is known, it is as without a
+ * fence, as a release always is. */
+static void a_top_up_carries_the_token(void **state)
 {
     static const enum rli_fence modes[] = {RLI_FENCE_NONE, RLI_FENCE_QUORUM, RLI_FENCE_NODE};
     (void)state;
@@ -200,14 +200,7 @@ static void top_up_and_release_carry_the_token(void **state)
         s.mode = modes[i / 8];
         s.fence = known ? 4711 : 0;
         s.nodes = alone ? 1 : 3;
-        struct words w = fenced_call(RLI_SCRIPT_FENCED_RELEASE, whole);
-        if (s.mode == RLI_FENCE_QUORUM && known && !alone) {
-            say_token(&w);
-            say(&w, W("4711"));
-            say(&w, W(DAY));
-        } else {
-            w = script_call(RLI_SCRIPT_RELEASE, whole);
-        }
+        struct words w = script_call(RLI_SCRIPT_RELEASE, whole);
         rli_mutex_build(&command, RLI_RELEASE, &s, 1000 * MS, whole);
         assert_command(&command, &w);
         w = fenced_call(RLI_SCRIPT_FENCED_TOP_UP, whole);
@@ -231,17 +224,15 @@ static void top_up_and_release_carry_the_token(void **state)
 
 static const char queue[] = "{rl:a\0b\r\n}:queue", place[] = "7 rl:redlatch-wake:0123456789abcdef", direct[] = "\n900 token";
 
-/* "EVALSHA sha1 keys key [counter] queue [token]", or EVAL. */
+/* "EVALSHA sha1 keys key queue [token]", or EVAL. */
 static struct words queue_call(enum rli_script_id id, bool whole)
 {
-    bool fenced = id == RLI_SCRIPT_FENCED_PASS, placed = id == RLI_SCRIPT_TAKE || id == RLI_SCRIPT_KEEP;
+    bool placed = id == RLI_SCRIPT_TAKE || id == RLI_SCRIPT_KEEP;
     struct words w = script_call(id, whole);
 
     w.count = 2;
-    say(&w, placed ? "1" : fenced ? "3" : "2", 1);
+    say(&w, placed ? "1" : "2", 1);
     say(&w, key, sizeof key - 1);
-    if (fenced)
-        say(&w, counter, sizeof counter - 1);
     if (!placed)
         say(&w, queue, sizeof queue - 1);
     if (id != RLI_SCRIPT_WAIT && id != RLI_SCRIPT_LEAVE)
@@ -315,13 +306,11 @@ static void a_holder_knows_the_queue(void **state)
         bool whole = i & 1, fenced = i & 2;
         char lines[64];
         struct rli_subject s = waiting_subject(lines, sizeof lines, false);
-        struct words w = queue_call(fenced ? RLI_SCRIPT_FENCED_PASS : RLI_SCRIPT_PASS, whole);
+        struct words w = queue_call(RLI_SCRIPT_RELEASE, whole);
         s.place = NULL;
         if (fenced) {
             s.mode = RLI_FENCE_QUORUM;
             s.fence = 4711;
-            say(&w, W("4711"));
-            say(&w, W(DAY));
         }
         assert_request(RLI_RELEASE, &s, whole, &w);
         if (fenced)
@@ -475,14 +464,15 @@ static void scripts_compare_before_they_write(void **state)
     (void)state;
     for (unsigned i = 0; i <= RLI_SCRIPT_RENEW; i++) { /* those without a fence */
         static const char *const comparisons[] = {
-            [RLI_SCRIPT_RELEASE] = "== our_token", [RLI_SCRIPT_EXTEND] = "~= ARGV[1]", [RLI_SCRIPT_RENEW] = "== ARGV[2 * i - 1]"};
+            [RLI_SCRIPT_RELEASE] = "== ARGV[1]", [RLI_SCRIPT_EXTEND] = "~= ARGV[1]", [RLI_SCRIPT_RENEW] = "== ARGV[2 * i - 1]"};
         const char *text = rli_scripts[i].text, *compare = strstr(text, comparisons[i]), *get = strstr(text, "'GET'");
         const char *del = strstr(text, "'DEL'"), *pexpire = strstr(text, "'PEXPIRE'");
         assert_true(get && compare && get < compare);
         assert_true(!del || del > compare);
         assert_true(!pexpire || pexpire > compare);
         assert_true(!del == (i != RLI_SCRIPT_RELEASE) && !pexpire == (i == RLI_SCRIPT_RELEASE));
-        assert_true(!strstr(text, "'SET'") && !strstr(text, "'EXPIRE'"));
+        assert_true(!strstr(text, "'EXPIRE'"));
+        assert_true(!strstr(text, "'SET'") || i == RLI_SCRIPT_RELEASE); /* which passes the lock on */
     }
 }
 
@@ -493,7 +483,7 @@ int main(void)
         cmocka_unit_test(extending_and_releasing_are_scripts),
         cmocka_unit_test(a_grant_raises_the_counter),
         cmocka_unit_test(confirming_and_minting),
-        cmocka_unit_test(top_up_and_release_carry_the_token),
+        cmocka_unit_test(a_top_up_carries_the_token),
         cmocka_unit_test(waiting_has_a_place),
         cmocka_unit_test(a_holder_knows_the_queue),
         cmocka_unit_test(storing_shows_the_token),
