@@ -11,7 +11,8 @@ enum { MAX_COUNTS = 16 };
 
 struct bench {
     struct effort effort;
-    bool quick; /* the cases and times that are enough to find a fault */
+    bool quick;    /* the cases and times that are enough to find a fault */
+    bool headline; /* only the cases of the main goals */
     int tries;
     int core;               /* for gated figures: -1 = the last one */
     const char *urls;       /* NULL: own servers */

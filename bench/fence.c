@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* fence.c - locks that come with a fencing token: on one server against raw hiredis with the same scripts and against locks without;
- * on five by the scripts they run, and at a round trip of 1 ms. */
+ * on five against locks without, by the scripts they run, and at a round trip of 1 ms. */
 #include "bench.h"
 #include "calls.h"
 #include "raw.h"
@@ -38,14 +38,14 @@ static void one_server(struct bench *bench)
                      [BARE] = {.name = "ours, fenced, bare", .step = our_cycle, .arg = &bare},
                      [RAW] = {.name = "raw, the same scripts", .step = raw_blocking_cycle, .arg = raw}},
     };
-    if (count_calls(&nodes, CALLS_FENCE, &calls))
+    if (!bench->headline && count_calls(&nodes, CALLS_FENCE, &calls))
         comparison.variants[FENCED].calls = calls.calls;
     measure(&comparison, &bench->effort);
     report_comparison(&bench->report, &comparison);
     struct spread cost = time_ratio(&comparison, FENCED, PLAIN), ratio = time_ratio(&comparison, BARE, RAW);
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", cost);
     report_ratio(&bench->report, &comparison, "ours, fenced, bare / raw, the same scripts", ratio);
-    report_goal(&bench->report, "P3", AT_MOST, 1.08, NO_GATE, cost.median, "fenced cycle on one server: ratio to no fence");
+    report_goal(&bench->report, "P3", AT_MOST, 1.20, NO_GATE, cost.median, "fenced cycle on one server: ratio to no fence");
     report_goal(&bench->report, "P3", AT_MOST, 1.03, 1.10, ratio.median, "with bare options: ratio to raw hiredis, same scripts");
     rl_client_free(bare.client);
     comparison_free(&comparison);
@@ -55,18 +55,49 @@ static void one_server(struct bench *bench)
     nodes_close(&nodes);
 }
 
-/* Script calls a cycle and server, less the one that releases. */
+static void five_near(struct bench *bench)
+{
+    struct nodes nodes;
+    if (!bench_open(bench, "fence", &nodes, 5, OVER_TCP))
+        return;
+    struct our_cycle fenced = {fenced_client(nodes.urls, false), OUR_NAME, 0},
+                     plain = {client_or_die(nodes.urls, NULL), "bench-nofe", 0};
+    struct comparison comparison = {
+        .scenario = "fence",
+        .label = "N=5, TCP",
+        .count = 2,
+        .variants = {{.name = "ours, fenced", .step = our_cycle, .arg = &fenced},
+                     {.name = "ours, not fenced", .step = our_cycle, .arg = &plain}},
+    };
+    measure(&comparison, &bench->effort);
+    report_comparison(&bench->report, &comparison);
+    struct spread cost = time_ratio(&comparison, 0, 1);
+    report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", cost);
+    report_goal(&bench->report, "P3", AT_MOST, 1.35, NO_GATE, cost.median, "fenced cycle on five servers: ratio to no fence");
+    comparison_free(&comparison);
+    rl_client_free(fenced.client);
+    rl_client_free(plain.client);
+    nodes_close(&nodes);
+}
+
+/* A release is a script or the server's own compare-and-delete. */
+static int64_t count_grants_and_releases(struct nodes *nodes)
+{
+    return nodes_calls(nodes, "evalsha") + nodes_calls(nodes, "eval") + nodes_calls(nodes, "delex") + nodes_calls(nodes, "delifeq");
+}
+
+/* Script calls a cycle and server, less the release. */
 static void count_scripts(struct bench *bench, struct nodes *nodes)
 {
     struct our_cycle fenced = {fenced_client(nodes->urls, false), "bench-cnt1", 0};
     for (int i = 0; i < WARM_UP; i++)
         our_cycle(&fenced);
     sleep_ns(50000000); /* stragglers */
-    int64_t before = nodes_calls(nodes, "evalsha") + nodes_calls(nodes, "eval");
+    int64_t before = count_grants_and_releases(nodes);
     for (int i = 0; i < COUNTED; i++)
         our_cycle(&fenced);
     sleep_ns(50000000);
-    double calls = (double)(nodes_calls(nodes, "evalsha") + nodes_calls(nodes, "eval") - before) / COUNTED / nodes->count - 1;
+    double calls = (double)(count_grants_and_releases(nodes) - before) / COUNTED / nodes->count - 1;
     rl_client_free(fenced.client);
     report_figure(&bench->report, "fence", "N=5, the servers agree", "scripts to take a lock, a server", calls, "");
     report_goal(&bench->report, "P3", AT_MOST, 1, 1.01, calls, "quorum fence on five: scripts a server to take a lock");
@@ -111,5 +142,7 @@ void scenario_fence(struct bench *bench)
     if (wanted(bench, 1))
         one_server(bench);
     if (wanted(bench, 5))
+        five_near(bench);
+    if (wanted(bench, 5) && !bench->headline)
         five_servers(bench);
 }

@@ -129,68 +129,92 @@ void loop_traced(bool descriptor, const char *urls, int outstanding, int rounds)
     samples_free(&ours.latencies);
 }
 
-static void judge(struct bench *bench, const struct comparison *comparison, int count, int outstanding)
+enum { RAW, OURS, BARE };
+
+/* `native` and `extra` are the places of those variants, or 0. The extra one is the blocking client, or ours with fencing. */
+static void judge(struct bench *bench, const struct comparison *comparison, int count, int outstanding, int native, int extra)
 {
     struct report *report = &bench->report;
-    struct spread rate = rate_ratio(comparison, 1, 0), bare = rate_ratio(comparison, 2, 0);
+    struct spread rate = rate_ratio(comparison, OURS, RAW), bare = rate_ratio(comparison, BARE, RAW);
     report_ratio(report, comparison, "throughput, ours / raw", rate);
     report_ratio(report, comparison, "throughput, ours, bare / raw", bare);
-    report_ratio(report, comparison, "throughput, raw, our commands / raw", rate_ratio(comparison, 3, 0));
+    if (native) {
+        report_ratio(report, comparison, "throughput, raw, native release / raw", rate_ratio(comparison, native, RAW));
+        report_ratio(report, comparison, "throughput, ours / raw, native release", rate_ratio(comparison, OURS, native));
+    }
     if (outstanding == 256 || outstanding == 1024) {
-        report_goal(report, "P6", AT_LEAST, 0.97, NO_GATE, rate.median, "%d outstanding, %d server%s: throughput, by epoll by hand",
-                    outstanding, count, count == 1 ? "" : "s");
+        report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, NO_GATE, rate.median,
+                    "%d outstanding, %d server%s: throughput, by epoll by hand", outstanding, count, count == 1 ? "" : "s");
         report_goal(report, "P6", AT_LEAST, 0.97, count == 1 ? 0.90 : NO_GATE, bare.median, "the same with bare options");
     }
-    if (outstanding > 1)
-        return;
-    struct spread blocking = time_ratio(comparison, 1, 4);
-    report_ratio(report, comparison, "time, ours / ours, blocking", blocking);
-    report_goal(report, "P6", AT_MOST, 1.08, NO_GATE, blocking.median, "1 outstanding, %d server%s: time, by the blocking cycle",
-                count, count == 1 ? "" : "s");
+    if (extra && outstanding > 1) {
+        struct spread fenced = rate_ratio(comparison, extra, RAW);
+        report_ratio(report, comparison, "throughput, ours, fenced / raw", fenced);
+        report_goal(report, "P3", AT_LEAST, 0.8, NO_GATE, fenced.median,
+                    "256 outstanding: fenced throughput, by raw without a fence");
+    } else if (extra) {
+        struct spread blocking = time_ratio(comparison, OURS, extra);
+        report_ratio(report, comparison, "time, ours / ours, blocking", blocking);
+        report_goal(report, "P6", AT_MOST, 1.08, NO_GATE, blocking.median,
+                    "1 outstanding, %d server%s: time, by the blocking cycle", count, count == 1 ? "" : "s");
+    }
+}
+
+/* Returns the variant's place. */
+static int add_variant(struct comparison *comparison, const char *name, long (*step)(void *), void *arg, struct samples *latencies)
+{
+    comparison->variants[comparison->count] = (struct variant){.name = name, .step = step, .arg = arg, .latencies = latencies};
+    return comparison->count++;
 }
 
 static void loop_case(struct bench *bench, struct nodes *nodes, int outstanding)
 {
     /* Some rounds, so that begin and end of a step do not count; but one outstanding is compared with single cycles. */
-    int rounds = outstanding == 1 ? 1 : 4;
+    int rounds = outstanding == 1 ? 1 : 4, native_at = 0, extra_at = 0;
     /* A slice is one step at least, and one of thousands on five servers takes half a second. */
     struct effort effort = {bench->effort.repetitions,
                             outstanding * nodes->count > 4096 ? (bench->effort.slices + 4) / 5 : bench->effort.slices};
+    const char *command = raw_native_command(nodes->at);
     char kind[24];
     struct calls calls;
-    struct ours ours, bare;
+    struct ours ours, bare, fenced;
     rl_options options;
-    struct samples raw_latencies = {0}, mimic_latencies = {0};
+    struct samples raw_latencies = {0}, native_latencies = {0};
     struct our_cycle blocking = {client_or_die(nodes->urls, NULL), "loop-block", 0};
     raw_loop *raw = raw_loop_new(nodes->at, nodes->count, outstanding, rounds, &raw_latencies);
-    raw_loop *mimic = raw_loop_new(nodes->at, nodes->count, outstanding, rounds, &mimic_latencies);
-    raw_loop_mimic(mimic);
+    raw_loop *native = raw_loop_new(nodes->at, nodes->count, outstanding, rounds, &native_latencies);
+    struct comparison comparison = {.scenario = "loop"};
+    raw_loop_native(native, command);
     ours_init(&ours, nodes->urls, NULL, outstanding, rounds);
     bare_options(&options);
     ours_init(&bare, nodes->urls, &options, outstanding, rounds);
-    struct comparison comparison = {
-        .scenario = "loop",
-        .count = outstanding == 1 ? 5 : 4,
-        .variants = {{.name = "raw epoll", .step = raw_loop_step, .arg = raw, .latencies = &raw_latencies},
-                     {.name = "ours", .step = our_step, .arg = &ours, .latencies = &ours.latencies},
-                     {.name = "ours, bare", .step = our_step, .arg = &bare, .latencies = &bare.latencies},
-                     {.name = "raw, our commands", .step = raw_loop_step, .arg = mimic, .latencies = &mimic_latencies},
-                     {.name = "ours, blocking", .step = our_cycle, .arg = &blocking}},
-    };
+    rl_options_init(&options);
+    options.fence = RL_FENCE_QUORUM;
+    ours_init(&fenced, nodes->urls, &options, outstanding, rounds);
+    add_variant(&comparison, "raw epoll", raw_loop_step, raw, &raw_latencies);
+    add_variant(&comparison, "ours", our_step, &ours, &ours.latencies);
+    add_variant(&comparison, "ours, bare", our_step, &bare, &bare.latencies);
+    if (command)
+        native_at = add_variant(&comparison, "raw, native release", raw_loop_step, native, &native_latencies);
+    if (outstanding == 1)
+        extra_at = add_variant(&comparison, "ours, blocking", our_cycle, &blocking, NULL);
+    else if (outstanding == 256 && nodes->count == 1)
+        extra_at = add_variant(&comparison, "ours, fenced", our_step, &fenced, &fenced.latencies);
     snprintf(comparison.label, sizeof comparison.label, "K=%d, N=%d, TCP", outstanding, nodes->count);
-    for (int i = 0; i < 2 && outstanding <= 1024; i++) {
+    for (int i = RAW; i <= OURS && outstanding <= 1024 && !bench->headline; i++) {
         snprintf(kind, sizeof kind, "%s" CALLS_LOOP "%d", i ? "" : CALLS_RAW, outstanding);
         if (count_calls(nodes, kind, &calls))
             comparison.variants[i].calls = calls.calls;
     }
     measure(&comparison, &effort);
     report_comparison(&bench->report, &comparison);
-    judge(bench, &comparison, nodes->count, outstanding);
+    judge(bench, &comparison, nodes->count, outstanding, native_at, extra_at);
     comparison_free(&comparison);
     raw_loop_free(raw);
-    raw_loop_free(mimic);
+    raw_loop_free(native);
     ours_free(&ours);
     ours_free(&bare);
+    ours_free(&fenced);
     rl_client_free(blocking.client);
 }
 
@@ -220,10 +244,6 @@ static double throughput_with(struct bench *bench, struct nodes *nodes, const ch
 static void features(struct bench *bench, struct nodes *nodes)
 {
     rl_options options, bare;
-    rl_options_init(&options);
-    options.fence = RL_FENCE_QUORUM;
-    report_goal(&bench->report, "P3", AT_LEAST, 0.75, NO_GATE, throughput_with(bench, nodes, "fenced", &options, NULL, 256),
-                "256 outstanding: fenced throughput, by that without");
     bare_options(&bare);
     options = bare;
     options.trust = RL_TRUST_AUTO;
@@ -277,10 +297,10 @@ void scenario_loop(struct bench *bench)
             continue;
         for (size_t i = 0; i < sizeof outstanding / sizeof outstanding[0]; i++) {
             bool few = outstanding[i] == 1 || outstanding[i] == 256 || (outstanding[i] == 1024 && count == 1);
-            if (few || !bench->quick)
+            if (bench->headline ? outstanding[i] == 256 : few || !bench->quick)
                 loop_case(bench, &nodes, outstanding[i]);
         }
-        if (count == 1) {
+        if (count == 1 && !bench->headline) {
             features(bench, &nodes);
             descriptor_case(bench, &nodes, 1, 64);
             descriptor_case(bench, &nodes, 64, 8);

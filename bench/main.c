@@ -48,6 +48,7 @@ static _Noreturn void usage(const char *program, int status)
             "  Measures redlatch against the same commands sent by hand, and prints what was wanted and what was reached.\n"
             "  Exit status 1 if a gate is missed or a scenario fails.\n\n"
             "  --quick            few cases and short: finds faults, not per cents\n"
+            "  --headline         only the main goals, with fewer slices: about two minutes\n"
             "  --nodes=N,N...     only the cases with so many servers (--quick: 1,5)\n"
             "  --urls=URL,URL...  these servers (redis://host:port, unix:///path) instead of own ones\n"
             "  --repetitions=7    how often each ratio is taken (1 .. %d; --quick: 3)\n"
@@ -86,6 +87,7 @@ static void read_counts(struct bench *bench, char *text)
 static const char *read_options(int argc, char **argv, struct bench *bench, const char **ret_traced)
 {
     static const struct option options[] = {{"quick", no_argument, NULL, 'q'},
+                                            {"headline", no_argument, NULL, 'H'},
                                             {"nodes", required_argument, NULL, 'n'},
                                             {"urls", required_argument, NULL, 'u'},
                                             {"repetitions", required_argument, NULL, 'r'},
@@ -103,6 +105,9 @@ static const char *read_options(int argc, char **argv, struct bench *bench, cons
         switch (option) {
         case 'q':
             bench->quick = true;
+            break;
+        case 'H':
+            bench->headline = true;
             break;
         case 'n':
             read_counts(bench, optarg);
@@ -141,8 +146,8 @@ static const char *read_options(int argc, char **argv, struct bench *bench, cons
     if (!bench->effort.repetitions)
         bench->effort.repetitions = bench->quick ? 3 : 7;
     if (!bench->effort.slices)
-        bench->effort.slices = bench->quick ? 3 : 25;
-    if (bench->quick && !bench->counts[0])
+        bench->effort.slices = bench->quick ? 3 : bench->headline ? 12 : 25;
+    if ((bench->quick || bench->headline) && !bench->counts[0])
         bench->counts[0] = 1, bench->counts[1] = 5;
     if (!bench->locks)
         bench->locks = bench->quick ? 20000 : 100000;
@@ -199,12 +204,18 @@ static void run_scenario(struct bench *bench, const struct scenario *scenario)
     report_isolated(&bench->report, scenario->name, run_job, &(struct job){bench, scenario});
 }
 
+static bool is_headline(const struct scenario *scenario)
+{
+    return strstr("cycle fence loop threads", scenario->name);
+}
+
 static void run(struct bench *bench, int count, char **names)
 {
     for (int i = 0; i < count; i++)
         run_scenario(bench, scenario_named(names[i]));
     for (int i = 0; i < SCENARIOS && !count; i++)
-        run_scenario(bench, &scenarios[i]);
+        if (!bench->headline || is_headline(&scenarios[i]))
+            run_scenario(bench, &scenarios[i]);
 }
 
 int main(int argc, char **argv)

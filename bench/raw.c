@@ -46,7 +46,29 @@ struct command pass_command(const char *key, char queue[QUEUE_ROOM])
 {
     if (!*queue)
         snprintf(queue, QUEUE_ROOM, "{%s}:queue", key);
-    return command_of(6, (const char *const[]){"EVALSHA", rli_scripts[RLI_SCRIPT_PASS].sha1, "2", key, queue, token});
+    return command_of(6, (const char *const[]){"EVALSHA", rli_scripts[RLI_SCRIPT_RELEASE].sha1, "2", key, queue, token});
+}
+
+struct command native_command(const char *name, const char *key)
+{
+    return strcmp(name, "DELEX") == 0 ? command_of(4, (const char *const[]){name, key, "IFEQ", token})
+                                      : command_of(3, (const char *const[]){name, key, token});
+}
+
+const char *raw_native_command(const struct address *address)
+{
+    static const char *const names[] = {"DELEX", "DELIFEQ"};
+    redisContext *context = connect_to(address);
+    const char *found = NULL;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names && !found; i++) {
+        struct command command = native_command(names[i], "rl:bench-none");
+        redisReply *reply = redisCommandArgv(context, command.argc, command.argv, command.lengths);
+        found = reply && reply->type == REDIS_REPLY_INTEGER ? names[i] : NULL;
+        freeReplyObject(reply);
+    }
+    redisFree(context);
+    return found;
 }
 
 /* TIME and GET of the canary, formatted. */
@@ -116,7 +138,7 @@ static void load_script(const struct address *address, const char *text, char re
 
 void load_release(const struct address *address, char ret_sha[SHA_LENGTH + 1])
 {
-    load_script(address, rli_scripts[RLI_SCRIPT_PASS].text, ret_sha);
+    load_script(address, rli_scripts[RLI_SCRIPT_RELEASE].text, ret_sha);
     load_script(address, release_script, ret_sha);
 }
 
@@ -184,6 +206,11 @@ void raw_blocking_mimic(raw_blocking *raw, const char *canary_key)
 {
     raw->release = pass_command(raw->acquire.argv[1], raw->queue);
     raw->check = check_of(canary_key);
+}
+
+void raw_blocking_native(raw_blocking *raw, const char *name)
+{
+    raw->release = native_command(name, raw->acquire.argv[1]);
 }
 
 static void acquire_and_check(raw_blocking *raw)
@@ -257,6 +284,11 @@ void raw_majority_mimic(raw_majority *raw)
 {
     raw->release = pass_command(raw->acquire.argv[1], raw->queue);
     raw->check = check_of(CANARY_KEY);
+}
+
+void raw_majority_native(raw_majority *raw, const char *name)
+{
+    raw->release = native_command(name, raw->acquire.argv[1]);
 }
 
 static void send_to_all(raw_majority *raw, struct command *command)

@@ -5,7 +5,8 @@
  * nothing is retried, so these are limits and not rivals. What goes wrong ends the program. All strings are borrowed.
  *
  * A client that "mimics" sends what the library does with its default options instead: TIME and GET of the canary behind each SET,
- * and the release script that looks at the queue. The canary must exist.
+ * and the release script that looks at the queue. The canary must exist. A "native" client releases with the server's own
+ * compare-and-delete instead of a script.
  */
 #ifndef BENCH_RAW_H
 #define BENCH_RAW_H
@@ -17,6 +18,9 @@
 #define CANARY_KEY "rl:redlatch-trust"
 #define OUR_NAME "bench-ours"
 
+/* Returns "DELEX" or "DELIFEQ" if the server has that command, or else NULL. */
+const char *raw_native_command(const struct address *address);
+
 /* One server, by hiredis' blocking redisCommandArgv: each command waits for its reply. Fenced: the library's own script that takes
  * a lock and mints its fencing token on a single server, instead of SET; and its release script. The key is RAW_KEY. */
 typedef struct raw_blocking raw_blocking;
@@ -25,6 +29,7 @@ raw_blocking *raw_blocking_new_fenced(const struct address *address);
 void raw_blocking_free(raw_blocking *raw);
 long raw_blocking_cycle(void *raw);
 void raw_blocking_mimic(raw_blocking *raw, const char *canary_key);
+void raw_blocking_native(raw_blocking *raw, const char *name);
 long raw_blocking_ping(void *raw);
 
 /* The same over TLS, by OpenSSL on the socket. `plain` is the port of the same server without: the script is loaded there. */
@@ -40,6 +45,7 @@ enum { RAW_MAX_NODES = 9 };
 typedef struct raw_majority raw_majority;
 raw_majority *raw_majority_new(const struct address *at, int count, const char *key, bool wait);
 void raw_majority_mimic(raw_majority *raw);
+void raw_majority_native(raw_majority *raw, const char *name);
 void raw_majority_free(raw_majority *raw);
 long raw_majority_cycle(void *raw);
 
@@ -48,7 +54,7 @@ long raw_majority_cycle(void *raw);
  * latencies gets the time of each. */
 typedef struct raw_loop raw_loop;
 raw_loop *raw_loop_new(const struct address *at, int count, int outstanding, int rounds, struct samples *latencies);
-void raw_loop_mimic(raw_loop *raw); /* only the release: the library sends one TIME and GET for many SETs */
+void raw_loop_native(raw_loop *raw, const char *name);
 void raw_loop_free(raw_loop *raw);
 long raw_loop_step(void *raw);
 

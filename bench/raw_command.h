@@ -20,6 +20,8 @@ struct command acquire_command(const char *key);
 struct command release_command(const char *key, const char *sha);
 /* The library's release with its default options. `queue` is filled in if it is empty, and borrowed by the command. */
 struct command pass_command(const char *key, char queue[QUEUE_ROOM]);
+/* The server's own compare-and-delete. `name` is what raw_native_command returned. */
+struct command native_command(const char *name, const char *key);
 
 bool is_ok(const redisReply *reply);
 bool is_one(const redisReply *reply);

@@ -15,7 +15,7 @@
 
 /* A cycle in progress. Each command is a phase, so that a straggler's reply is known as one. */
 struct slot {
-    char key[24], queue[QUEUE_ROOM];
+    char key[24];
     uint32_t phase;
     int votes;
     bool releasing;
@@ -41,7 +41,7 @@ struct loop_node {
 struct raw_loop {
     struct loop_node nodes[RAW_MAX_NODES];
     int count, outstanding, rounds, epoll;
-    bool mimics;
+    const char *native; /* NULL: the release is a script */
     long started, done, cycles;
     char sha[SHA_LENGTH + 1];
     struct slot *slots;
@@ -69,9 +69,9 @@ raw_loop *raw_loop_new(const struct address *at, int count, int outstanding, int
     return raw;
 }
 
-void raw_loop_mimic(raw_loop *raw)
+void raw_loop_native(raw_loop *raw, const char *name)
 {
-    raw->mimics = true;
+    raw->native = name;
 }
 
 static void expect(struct loop_node *node, struct expected expected)
@@ -104,7 +104,7 @@ static void queue_bytes(struct loop_node *node, const char *bytes, size_t length
 static void begin_phase(raw_loop *raw, struct slot *slot, bool releasing)
 {
     struct command command = !releasing    ? acquire_command(slot->key)
-                             : raw->mimics ? pass_command(slot->key, slot->queue)
+                             : raw->native ? native_command(raw->native, slot->key)
                                            : release_command(slot->key, raw->sha);
     char *bytes;
     long long length = redisFormatCommandArgv(&bytes, command.argc, command.argv, command.lengths);

@@ -4,8 +4,8 @@
 #
 # usage: bench/run.sh [OPTION]... [SCENARIO]...     the options of redlatch-bench, which prints them on --help; --quick for a look
 #
-# The servers are those of bench/compose.yaml where all six answer, else redis-servers of its own. Without arguments it
-# then compares other libraries (bench/peers/run.py).
+# The servers are those of bench/compose.yaml where all six answer, else redis-servers of its own (RL_TEST_SERVER names
+# another binary). Without arguments it then compares other libraries (bench/peers/run.py).
 # Exit: 0 all gates are kept, 1 one is missed or something failed, 77 skipped with a reason.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -36,7 +36,7 @@ if urls=$(containers); then
     echo "servers: the containers of bench/compose.yaml"
     options+=("--urls=$urls" "--core=${CORE:-0}")
 else
-    echo "servers: $(redis-server --version | cut -d' ' -f1-3), private"
+    echo "servers: $("${RL_TEST_SERVER:-redis-server}" --version | cut -d' ' -f1-3), private"
 fi
 echo "machine: $(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg)"
 

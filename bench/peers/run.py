@@ -476,6 +476,10 @@ def goals(results):
         cpu = look(peer, "many-1", "cpu_ratio", "median")
         add("P7", f"256 concurrent, throughput of redlatch / {peer} >= 4", throughput and 1 / throughput, 4)
         add("P7", f"256 concurrent, client CPU a cycle of redlatch / {peer} <= 0.1", cpu and 1 / cpu, 0.1, above=False)
+    rslock = look("rslock", "many-1", "throughput_ratio", "median")
+    add("P7", "256 concurrent, throughput of redlatch / rslock >= 2", rslock and 1 / rslock, 2)
+    postgres = look("postgresql", "uncontended-1", "ratio", "median")
+    add("P7", "N=1, redlatch / PostgreSQL <= 1 (Redis 8.4, Valkey 9)", postgres and 1 / postgres, 1, above=False)
     for servers, part in ((1, 0.92), (5, 0.88)):
         goal = f"N={servers}, 16 waiters, 5 ms hold, part of the ideal rate >= {part}"
         add("P8", goal, look("redlatch", f"contended16-{servers}", "of_ideal"), part)
