@@ -643,9 +643,10 @@ RL_API RL_CHECK int rl_fenced_set(rl_client *store, const void *key, size_t key_
 /* ---- Texts ------------------------------------------------------------------------------------------------------------------ */
 
 /* Why this thread's last call failed, as one line for a log, without secrets: rl_strstatus, then the cause where one is known:
- *     too few servers agreed; see the report: 10.0.0.2:6379 unreachable: Connection refused
+ *     the lock service is unavailable: 10.0.0.2:6379 unreachable: connect: Connection refused (check the address ...)
  * Set by every result but RL_OK of rl_client_new, rl_async_open, rl_acquire, rl_acquire_renewed, rl_acquire_with, rl_acquire_all,
- * rl_extend, rl_release and rl_release_with, with or without a report. As with errno, read it right after the failure: success does not
+ * rl_extend, rl_release and rl_release_with, with or without a report. Since 0.4 also by rl_client_check, and whenever the servers
+ * make another blocking call fail that takes a report. As with errno, read it right after the failure: success does not
  * clear it, and other failing calls may change it. At most 1023 bytes; a longer line ends in "...".
  *
  * Returns a string that belongs to the calling thread; "" before its first failure. Never NULL. Since 0.3. */

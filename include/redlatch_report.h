@@ -36,7 +36,24 @@ enum rl_hint {
     RL_HINT_SCRIPT_COMMAND = 5, /* the same, inside a script */
     RL_HINT_ACL_KEYS = 6,       /* the user may not access a key */
     RL_HINT_ACL_COMMAND = 7,    /* the user lacks another permission */
-    RL_HINT_SENTINEL = 8        /* a plain URL leads to a Sentinel */
+    RL_HINT_SENTINEL = 8,       /* a plain URL leads to a Sentinel */
+    /* Since 0.4: */
+    RL_HINT_HOST_NAME = 9,              /* the resolver does not know the name */
+    RL_HINT_SLOW_RESOLVER = 10,         /* the resolver has not answered in time */
+    RL_HINT_ADDRESS = 11,               /* nothing accepts connections at an address of the URL */
+    RL_HINT_ANNOUNCED_ADDRESS = 12,     /* an address that a Sentinel or cluster node has announced cannot be reached */
+    RL_HINT_TIMEOUT = 13,               /* the node timeout has run out */
+    RL_HINT_PLAIN_PORT = 14,            /* the server does not answer TLS */
+    RL_HINT_SENTINEL_TLS = 15,          /* a Sentinel or its primary may differ from the URL in its use of TLS */
+    RL_HINT_CERTIFICATE = 16,           /* the server's certificate is not accepted */
+    RL_HINT_ANNOUNCED_CERTIFICATE = 17, /* the certificate names an announced host, but no host of the URL */
+    RL_HINT_CLIENT_CERTIFICATE = 18,    /* the server wants a client certificate, or another one */
+    RL_HINT_WRONG_PASSWORD = 19,        /* the server rejects the user or the password */
+    RL_HINT_NO_PASSWORD = 20,           /* the URL has a password, but the server has none */
+    RL_HINT_SENTINEL_PASSWORD = 21,     /* the Sentinels' password is missing, wrong or not wanted */
+    RL_HINT_SERVICE = 22,               /* the Sentinel does not know the service */
+    RL_HINT_NOT_SENTINEL = 23,          /* a Sentinel URL leads to another kind of server */
+    RL_HINT_NOT_CLUSTER = 24            /* a Cluster URL leads to a server that is no full node of a Redis Cluster */
 };
 
 typedef struct rl_node_result {
@@ -67,6 +84,9 @@ typedef struct rl_node_result {
     uint32_t reserved3; /* 0 */
     /* With a Sentinel or Cluster URL: "host:port" of the primary that was asked. Otherwise, or if none is known, "". Since 0.3. */
     const char *server;
+    /* The cause of a failure as one line: the step (resolve, connect, TLS, login, discovery or command), then `text` or else the
+     * meaning of sys_errno, as in "connect: Connection refused". Without a failure it equals `text`. Since 0.4. */
+    const char *cause;
 } rl_node_result;
 
 /* A report to hand to calls; it is overwritten by each. Big enough for any client, so that filling it cannot fail. One thread at
@@ -90,7 +110,7 @@ RL_API int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret
 RL_API int64_t rl_report_free_in_ms(const rl_report *report);
 
 /* The whole report as one line for a log, the worst first and without secrets:
- *     2 of 3 servers failed: 10.0.0.2 unreachable: Connection refused; 10.0.0.3 error: READONLY You can't write ...; 10.0.0.1 agreed
+ *     2 of 3 servers failed: 10.0.0.3 error: command: READONLY ...; 10.0.0.2 unreachable: connect: Connection refused (hint); 10.0.0.1 agreed
  * Like snprintf it writes at most size bytes, the NUL among them, and returns the length of the whole line. buffer may be NULL if size is 0.
  * If the call was refused, the line says what is wrong with the request; for NULL, and for a new report, it is "no server was asked".
  * Since 0.2. */

@@ -3,6 +3,7 @@
 #include "api/blocking.h"
 #include "api/copies.h"
 #include "api/finding.h"
+#include "api/last_error.h"
 #include "proto/answer.h"
 #include "proto/hash_slot.h"
 
@@ -34,7 +35,7 @@ static rl_lock *probe_new(struct rli_client *client, const char *tag)
     return probe;
 }
 
-static struct rli_op *check_op_new(struct rli_client *client, uint32_t voters, const char *tag)
+static struct rli_op *check_op_new(struct rli_client *client, uint32_t voters, const char *tag, const rl_report *report)
 {
     rl_lock *probe = probe_new(client, tag);
     struct rli_op *op = probe ? rli_op_new_check(&client->engine, probe) : NULL;
@@ -43,6 +44,7 @@ static struct rli_op *check_op_new(struct rli_client *client, uint32_t voters, c
         rli_lock_unref(probe);
     if (!op)
         return NULL;
+    op->without_findings = !report;
     op->machine.check.skipped = ~voters;
     op->machine.check.designates &= !*tag;
     for (uint32_t i = 0; i < client->env.terms.nodes; i++) {
@@ -83,14 +85,15 @@ static bool warn(const struct rli_voter *voter, const struct rli_node *node, str
     if (result->outcome == RL_NODE_YES && *text)
         rli_result_say(result, text, voter->url);
     if (result->sys_errno == ETIMEDOUT && !result->text) {
-        snprintf(text, sizeof text, "timed out: node_timeout_ms is %d and must cover 3 round trips", (int)(timeout_us / 1000));
+        snprintf(text, sizeof text, "timed out: node_timeout_ms is %d", (int)(timeout_us / 1000));
         rli_result_say(result, text, voter->url);
     }
     result->grace_elapsed = rli_node_grace_elapsed(node, rli_now());
     if (!rli_node_distrusts(node, RLI_MS, rli_now(), &why) || !why.denied)
         return true;
-    rli_result_set(result, &why, voter->url);
-    result->server = rli_node_serial(node);
+    struct rli_failure cause = rli_voter_explain(voter, node, (struct rli_name){0}, &why);
+
+    rli_result_set_cause(result, &why, &cause, voter->url);
     return false;
 }
 
@@ -176,7 +179,7 @@ static int check_shards(rl_client *client, struct rli_voter *voter, struct rli_r
 
     for (uint32_t shard = 0; rli_voter_shard_key(voter, shard); shard++) {
         const char *tag = strrchr(rli_voter_shard_key(voter, shard), '{'); /* T10 */
-        struct rli_op *op = check_op_new(&client->base, rli_bit(voter->index), tag);
+        struct rli_op *op = check_op_new(&client->base, rli_bit(voter->index), tag, report);
 
         if (!op)
             return RL_E_NO_MEMORY;
@@ -228,7 +231,7 @@ static int check(rl_client *client, rl_report *report)
     if (polled && rli_run_once(client, rli_op_new_survey(engine, polled), NULL) == RL_E_NO_MEMORY)
         return RL_E_NO_MEMORY;
 
-    struct rli_op *op = check_op_new(&client->base, rli_all(terms), "");
+    struct rli_op *op = check_op_new(&client->base, rli_all(terms), "", report);
     if (!op)
         return RL_E_NO_MEMORY;
     for (uint32_t i = 0; i < terms->nodes; i++) {
@@ -256,6 +259,8 @@ static int check(rl_client *client, rl_report *report)
     rli_fill_nodes(report, &client->base, op->results);
     for (uint32_t i = 0; i < terms->nodes; i++)
         rli_report_set_facts(report, i, &engine->voters[i].facts);
+    if (status != RL_OK)
+        rli_cause_results(&client->base, op->results);
     rli_op_free(op);
     return status;
 }
@@ -265,8 +270,6 @@ int rl_client_check(rl_client *client, rl_report *report)
     struct rli_call call;
 
     rli_report_reset(report);
-    if (!client)
-        return RL_E_INVALID;
-    int rc = rli_enter_open(&client->base, &call);
-    return rc ? rc : rli_leave(&call, check(client, report));
+    int rc = client ? rli_enter_open(&client->base, &call) : RL_E_INVALID;
+    return rli_conclude(rc ? rc : rli_leave(&call, check(client, report)));
 }

@@ -81,6 +81,8 @@ int rli_prepare_extend(rl_lock *lock, int64_t ttl_ms, struct rli_op **ret_op);
 /* NULL if out of memory. `view` receives the answers, and must live until the operation has finished. */
 struct rli_op *rli_prepare_leader_query(struct rli_client *client, const void *name, size_t name_len, struct rli_view *view);
 
+/* Makes these results the cause of the failure that rli_conclude is about to see. */
+RLI_COLD void rli_cause_results(const struct rli_client *client, const struct rli_result *results);
 /* Fills a report (not NULL) about `op` with each node's result. */
 void rli_fill_report(rl_report *report, const struct rli_op *op, const struct rli_result *results, rli_instant now);
 /* For an event that is being handed out: sets rl_last_error if it is RL_ELECTION_FAILED. */

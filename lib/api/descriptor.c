@@ -73,6 +73,8 @@ int rl_async_open(const char *urls, const rl_options *options, rl_async **ret_as
     for (uint32_t i = 0; i < RLI_MAX_CONNECTIONS; i++)
         driver->sockets[i] = -1;
     rc = rli_poll_set_open(&driver->set);
+    if (rc == -ENOSYS)
+        rli_cause_text("this system cannot watch several sockets through one descriptor: use the libevent adapter");
     if (rc)
         rc = rli_conclude(rc == -ENOSYS ? RL_E_UNSUPPORTED : RL_E_NO_MEMORY);
     else

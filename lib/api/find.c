@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* find.c - finds the locks that a server has, some at a time. */
 #include "api/blocking.h"
+#include "api/last_error.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -126,8 +127,10 @@ static int scan_cluster(rl_client *client, const char *pattern, uint64_t cursor,
     status = scan(client, pattern, rli_voter_shard_key(voter, (uint32_t)shard), cursor - (shard << SHARD_SHIFT), page, report);
     if (status != RL_OK)
         return status;
-    if (shards > 1 && page->cursor >> SHARD_SHIFT)
+    if (shards > 1 && page->cursor >> SHARD_SHIFT) {
+        rli_cause_text("the server's SCAN cursor leaves no room for the number of the shard");
         return RL_E_UNSUPPORTED;
+    }
     if (page->cursor)
         page->cursor |= shard << SHARD_SHIFT;
     else if (shard + 1 < rli_voter_shard_count(voter))
@@ -162,5 +165,5 @@ int rl_find_locks(rl_client *client, size_t node, const char *pattern, uint64_t 
     if (status == RL_OK)
         *cursor = page.cursor;
     rli_free(page.candidates);
-    return status;
+    return rli_conclude_error(status);
 }

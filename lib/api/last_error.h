@@ -21,4 +21,10 @@ static inline int rli_conclude(int status)
     return status == RL_OK ? RL_OK : rli_conclude_failure(status);
 }
 
+/* This is rli_conclude for calls whose positive results are answers, not failures. */
+static inline int rli_conclude_error(int status)
+{
+    return status < 0 ? rli_conclude_failure(status) : status;
+}
+
 #endif

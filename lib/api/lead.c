@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* lead.c - the calls of an election that wait, on the blocking front. */
 #include "api/blocking.h"
+#include "api/last_error.h"
 
 #include "api/office.h"
 
@@ -195,5 +196,5 @@ int rl_leader_ask(rl_client *client, const void *name, size_t name_len, void *bu
         ret_leader->size = size < sizeof leader ? size : sizeof leader;
         (void)rli_struct_write(ret_leader, &leader, sizeof leader);
     }
-    return rli_flush_and_leave(&inside, status);
+    return rli_conclude_error(rli_flush_and_leave(&inside, status));
 }

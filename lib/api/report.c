@@ -9,7 +9,6 @@
 #include "proto/answer.h"
 #include "proto/names.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -18,45 +17,7 @@
 
 /* ---- Hints --------------------------------------------------------------------------------------------------------------------------- */
 
-/* Maps what a server or the system said to its likely cause. Hints only explain: no decision about a lock depends on one. */
-
-static bool starts_with(const char *text, const char *start)
-{
-    return strncasecmp(text, start, strlen(start)) == 0;
-}
-
-/* A TLS server closes the connection at the first plain command, sometimes after an alert. */
-static bool may_expect_tls(const rl_node_result *result)
-{
-    bool plain = (starts_with(result->node, "redis://") || starts_with(result->node, "valkey://")) && !strstr(result->node, "ssl=");
-    bool closed = result->outcome == RL_NODE_UNREACHABLE && (result->sys_errno == ECONNRESET || result->sys_errno == EPIPE);
-
-    return plain && (closed || (!result->sys_errno && starts_with(result->text, "not a Redis server")));
-}
-
-static int rli_hint(const rl_node_result *result, bool standalone)
-{
-    const char *text = result->text;
-
-    if (result->outcome != RL_NODE_ERROR && result->outcome != RL_NODE_UNREACHABLE)
-        return RL_HINT_NONE;
-    if (may_expect_tls(result))
-        return RL_HINT_TLS_PORT;
-    if (starts_with(text, "NOAUTH"))
-        return RL_HINT_PASSWORD;
-    if (standalone && (starts_with(text, "MOVED ") || starts_with(text, "ERR SELECT is not allowed in cluster")))
-        return RL_HINT_CLUSTER;
-    if (standalone && starts_with(text, RLI_IS_SENTINEL))
-        return RL_HINT_SENTINEL;
-    if (strstr(text, "command called from") && strstr(text, "Unknown")) /* on Valkey this also begins with "ERR Unknown command" */
-        return RL_HINT_SCRIPT_COMMAND;
-    if (starts_with(text, "ERR unknown command"))
-        return RL_HINT_COMMAND;
-    if (!starts_with(text, "NOPERM") && !strstr(text, "The user executing the script") && !strstr(text, "ACL failure in script"))
-        return RL_HINT_NONE;
-    return strstr(text, " access ") && strstr(text, " key") ? RL_HINT_ACL_KEYS : RL_HINT_ACL_COMMAND;
-}
-
+/* topology/cause.c chooses the hint. */
 const char *rl_strhint(int hint)
 {
     static const char *const texts[] = {
@@ -69,6 +30,29 @@ const char *rl_strhint(int hint)
         [RL_HINT_ACL_KEYS] = "the ACL user needs two key patterns: ~PREFIX* and, for fencing tokens and queues, ~{PREFIX*",
         [RL_HINT_ACL_COMMAND] = "the ACL user lacks a permission: see redlatch(7)",
         [RL_HINT_SENTINEL] = "write redis+sentinel://HOST:PORT/SERVICE, with all Sentinels of the service as its hosts",
+        [RL_HINT_HOST_NAME] = "check the host name in the URL, and this machine's DNS settings",
+        [RL_HINT_SLOW_RESOLVER] = "DNS is slower than the node timeout: repair it, write an IP address, or raise node_timeout_ms",
+        [RL_HINT_ADDRESS] = "check the address in the URL, and that the server runs and listens there",
+        [RL_HINT_ANNOUNCED_ADDRESS] =
+            "this is an announced address: if the server is up, make it announce one that this client can "
+            "reach, or translate it with address_map",
+        [RL_HINT_TIMEOUT] =
+            "the server is down, blocked or too far for the node timeout: check the network, or raise node_timeout_ms",
+        [RL_HINT_PLAIN_PORT] = "if this port has no TLS, write redis instead of rediss, or use the server's tls-port",
+        [RL_HINT_SENTINEL_TLS] = "check TLS on this port: redis+ or rediss+ in the URL is for the data servers, and "
+                                 "?sentinel_tls=true or false for Sentinels that differ",
+        [RL_HINT_CERTIFICATE] = "give the CA that signed it as ca_file, and use a host name or server_name that it is valid for",
+        [RL_HINT_ANNOUNCED_CERTIFICATE] = "with the system's CAs, an announced name is not trusted: list the host in the URL, or "
+                                          "give the CA as ca_file",
+        [RL_HINT_CLIENT_CERTIFICATE] = "give a certificate that the server trusts as cert_file and key_file",
+        [RL_HINT_WRONG_PASSWORD] = "check the user and the password before the URL's '@', and percent-encode special characters",
+        [RL_HINT_NO_PASSWORD] = "the server has no password: remove it from the URL, or write its ACL user before it",
+        [RL_HINT_SENTINEL_PASSWORD] = "Sentinels have a login of their own: give ?sentinel_password= if and only if they need one; "
+                                      "the password before '@' is for the data servers",
+        [RL_HINT_SERVICE] = "the URL's path must be a name that SENTINEL MASTERS lists, such as /mymaster",
+        [RL_HINT_NOT_SENTINEL] = "this is no Sentinel: use the Sentinels' ports (usually 26379), or a redis:// URL",
+        [RL_HINT_NOT_CLUSTER] = "this is no full Redis Cluster node: use redis:// for a server or a managed endpoint, and "
+                                "redis+sentinel:// for a Sentinel",
     };
 
     return (size_t)hint < sizeof texts / sizeof *texts ? texts[hint] : "unknown hint";
@@ -95,10 +79,10 @@ struct rl_report {
         int outcome, sys_errno;
         int64_t rtt_us, left_ms, grace_ms, fence;
         uint32_t waiting;
-        bool standalone;
+        int hint;
         char server[RLI_ENDPOINT];
         struct rli_facts facts; /* of a check */
-        char url[MAX_URL], text[MAX_TEXT];
+        char url[MAX_URL], text[MAX_TEXT], cause[MAX_TEXT + 16];
         struct holder holder;
     } nodes[RL_MAX_NODES];
 };
@@ -195,7 +179,11 @@ RLI_HOT void rli_report_fill(rl_report *report, const struct rli_url *urls, cons
         report->nodes[i].grace_ms = results[i].grace_elapsed / RLI_MS;
         report->nodes[i].fence = results[i].fence;
         report->nodes[i].waiting = results[i].waiting;
-        report->nodes[i].standalone = urls[i].kind == RLI_URL_STANDALONE;
+        report->nodes[i].hint = results[i].hint;
+        report->nodes[i].cause[0] = '\0';
+        if (results[i].step || results[i].sys_errno)
+            rli_describe_failure(results[i].step, results[i].sys_errno, report->nodes[i].text, strlen(report->nodes[i].text),
+                                 report->nodes[i].cause, sizeof report->nodes[i].cause);
         report->nodes[i].server[0] = '\0';
     }
 }
@@ -256,6 +244,11 @@ int64_t rl_report_free_in_ms(const rl_report *report)
     return report ? report->free_in_ms : 0;
 }
 
+static const char *cause_of(const rl_report *report, size_t i)
+{
+    return report->nodes[i].cause[0] ? report->nodes[i].cause : report->nodes[i].text;
+}
+
 int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret_result)
 {
     if (!report || !ret_result || i >= report->count)
@@ -278,8 +271,9 @@ int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret_result
         .holders = report->nodes[i].holder.count,
         .permit = report->nodes[i].holder.permit,
         .shared = report->nodes[i].holder.shared,
+        .hint = report->nodes[i].hint,
+        .cause = cause_of(report, i),
     };
-    result.hint = rli_hint(&result, report->nodes[i].standalone);
     return rli_struct_write(ret_result, &result, sizeof result);
 }
 
@@ -340,9 +334,9 @@ static void add_hint(struct rli_line *line, int hint, const char *url)
     const char *text = rl_strhint(hint), *form = strstr(text, scheme), *host = strstr(url, "://");
     char filled[2 * MAX_URL];
 
-    if (form && host && host[3] != '/') {
+    if (form && strstr(form, address) && host && host[3] != '/') {
         const char *kind = form + sizeof scheme - 1, *placeholder = strstr(form, address);
-        bool tls = host[-1] == 's' && !starts_with(url, "redis:");
+        bool tls = host[-1] == 's' && strncasecmp(url, "redis:", strlen("redis:")) != 0;
         snprintf(filled, sizeof filled, "%.*s%s+%.*s%.*s%s", (int)(form - text), text,
                  tls || strstr(url, "ssl=") ? "rediss" : "redis", (int)(placeholder - kind), kind, (int)strcspn(host + 3, "/?"),
                  host + 3, placeholder + sizeof address - 1);
@@ -353,14 +347,13 @@ static void add_hint(struct rli_line *line, int hint, const char *url)
     rli_line_add(line, ")");
 }
 
-static void add_node(struct rli_line *line, const rl_report *report, uint32_t i)
+/* `hinted` is the mask of the hints that the line has already. */
+static void add_node(struct rli_line *line, const rl_report *report, uint32_t i, uint32_t *hinted)
 {
-    const char *url = report->nodes[i].url, *host = strstr(url, "://"), *text = report->nodes[i].text;
+    const char *url = report->nodes[i].url, *host = strstr(url, "://"), *text = cause_of(report, i);
     const char *label = report->nodes[i].holder.label;
     char left[40];
 
-    if (report->nodes[i].sys_errno && !*text)
-        text = strerror(report->nodes[i].sys_errno); /* NOLINT(concurrency-mt-unsafe): safe in glibc and musl */
     rli_line_add(line, host ? host + 3 : url);
     if (report->nodes[i].server[0]) {
         rli_line_add(line, " at ");
@@ -372,9 +365,9 @@ static void add_node(struct rli_line *line, const rl_report *report, uint32_t i)
         rli_line_add(line, ": ");
         rli_line_add(line, text);
     }
-    rl_node_result result = {.size = sizeof result};
-    if (rl_report_node(report, i, &result) == RL_OK && result.hint)
-        add_hint(line, result.hint, url);
+    if (report->nodes[i].hint && !(*hinted & 1U << report->nodes[i].hint))
+        add_hint(line, report->nodes[i].hint, url);
+    *hinted |= 1U << report->nodes[i].hint;
     if (report->nodes[i].holder.id[0]) {
         rli_line_add(line, ": ");
         rli_line_add(line, label);
@@ -395,7 +388,7 @@ int rl_report_format(const rl_report *report, char *buffer, size_t size)
     static const int order[] = {RL_NODE_ERROR,         RL_NODE_UNREACHABLE, RL_NODE_NO_ANSWER, RL_NODE_LATE,    RL_NODE_GRACE,
                                 RL_NODE_HELD_BY_OTHER, RL_NODE_ABSENT,      RL_NODE_NOT_ASKED, RL_NODE_PENDING, RL_NODE_YES};
     struct rli_line line = {.at = buffer, .room = size};
-    uint32_t count = report ? report->count : 0, failed = 0, told = 0;
+    uint32_t count = report ? report->count : 0, failed = 0, told = 0, hinted = 0;
     char begin[64];
 
     if (report && *report->cause) {
@@ -415,7 +408,7 @@ int rl_report_format(const rl_report *report, char *buffer, size_t size)
             if (report->nodes[i].outcome == order[k]) {
                 if (told++)
                     rli_line_add(&line, "; ");
-                add_node(&line, report, i);
+                add_node(&line, report, i, &hinted);
             }
     return (int)line.length;
 }

@@ -50,11 +50,15 @@ static rli_span grace_left(const struct rli_node *node, rli_span life, rli_insta
     return trust->steps.count ? rli_max(left, rli_step_grace_left(&trust->steps, &node->env->terms, life, now)) : left;
 }
 
+/* Without an epoch, only the server's ids show that a primary has changed. */
+static bool lacks_ids(const struct rli_node *node)
+{
+    return node->role && !node->has_epoch && !strchr(node->conn.greeting.sight.run, ':');
+}
+
 bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant now, struct rli_answer *ret)
 {
-    static const char denied[] = "NOPERM: trust STRICT needs access to the key redlatch-trust and to TIME, including in scripts";
-    static const char denied_primary[] = "NOPERM: Sentinel and Cluster URLs need access to the keys redlatch-trust*, to TIME, "
-                                         "including in scripts, and in a cluster to INFO";
+    const char *refusal = node->conn.greeting.sight.refusal;
     rli_span left;
 
     if (!life || node->state != RLI_NODE_READY || !rli_node_is_watched(node))
@@ -67,7 +71,7 @@ bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant 
     ret->grace_elapsed = rli_node_grace_elapsed(node, now);
     ret->denied = node->trust.blind;
     if (node->trust.blind) {
-        ret->text = node->role ? denied_primary : denied;
+        ret->text = *refusal ? refusal : lacks_ids(node) ? RLI_LACKS_IDS : "the server does not serve the key redlatch-trust";
         ret->text_len = strlen(ret->text);
     }
     return true;
@@ -221,12 +225,6 @@ static bool was_met(const struct rli_node *node)
 static bool has_our_epoch(const struct rli_node *node, const struct rli_canary *canary)
 {
     return !node->has_epoch || rli_canary_has_epoch(canary, node->epoch);
-}
-
-/* Without an epoch, only the server's ids show that a primary has changed. */
-static bool lacks_ids(const struct rli_node *node)
-{
-    return node->role && !node->has_epoch && !strchr(node->conn.greeting.sight.run, ':');
 }
 
 /* Did a client without INFO write it during this run of the server, which has not been a replica since (R3)? The server counts its uptime
@@ -504,11 +502,21 @@ static bool clocks_match(const struct rli_node *node)
     return sight->time && sight->plain_time && gap <= most && gap >= -most;
 }
 
+/* The latest refusal replaces that of the handshake, whose cause may have been mended. */
+static void note_refusal(struct rli_node *node, const struct rli_reply *reply)
+{
+    if (!rli_is_withheld(reply))
+        return;
+    node->conn.greeting.sight.refusal[0] = '\0';
+    rli_sight_note_refusal(&node->conn.greeting.sight, reply, RLI_NEEDS_CANARY);
+}
+
 static bool adopt_reply(struct rli_node *node, const struct rli_reply *reply, struct rli_canary *ret_found)
 {
     int64_t time = reply->type == RLI_BULK ? rli_canary_read_reply(reply->text, reply->text_len, ret_found) : 0;
 
     node->trust.blind = rli_is_withheld(reply) || lacks_ids(node);
+    note_refusal(node, reply);
     node->trust.unborn = false;
     return adopt(node, ret_found, time);
 }
@@ -737,6 +745,7 @@ void rli_node_read_clock(struct rli_node *node, const struct rli_request *reques
     } else {
         node->trust.untimed = true;
         node->trust.blind |= rli_is_withheld(reply);
+        note_refusal(node, reply);
     }
 }
 

@@ -53,6 +53,23 @@ RLI_COLD void rli_node_enter(struct rli_node *node, enum rli_node_state state)
     node->state = state;
 }
 
+RLI_COLD enum rli_connection_step rli_node_step(const struct rli_node *node)
+{
+    switch (node->state) {
+    case RLI_NODE_RESOLVING:
+        return node->conn.forbidden ? RLI_STEP_CONNECT : RLI_STEP_RESOLVE;
+    case RLI_NODE_CONNECTING:
+        return node->conn.securing ? RLI_STEP_TLS : RLI_STEP_CONNECT;
+    case RLI_NODE_GREETING:
+        return RLI_STEP_LOGIN;
+    case RLI_NODE_READY:
+    case RLI_NODE_DRAINING:
+        return RLI_STEP_COMMAND;
+    default:
+        return RLI_STEP_NONE;
+    }
+}
+
 /* The driver is told to close what there is of a connection. */
 static void end_connection(struct rli_node *node)
 {
@@ -126,8 +143,11 @@ bool rli_node_backing_off(const struct rli_node *node, rli_instant now)
 /* No connection came about: whoever waited for it is told, and for a while nobody tries again. */
 RLI_COLD void rli_node_give_up_connecting(struct rli_node *node, rli_instant now)
 {
-    struct rli_answer why = rli_failure_answer(&node->failure);
     struct rli_queue waiting;
+
+    if (!node->failure.step)
+        node->failure.step = (uint8_t)rli_node_step(node);
+    struct rli_answer why = rli_failure_answer(&node->failure);
 
     node->counts->connects_failed++;
     rli_node_tell(node, false, now);
@@ -295,6 +315,17 @@ RLI_COLD bool rli_node_greet_without_hello(struct rli_node *node, int sys_errno,
     return again;
 }
 
+/* Of a name's addresses, the first one that got furthest tells most: the others may just have no server. */
+static void note_address_failure(struct rli_node *node, enum rli_connection_step step, int sys_errno, const char *words)
+{
+    if (node->state != RLI_NODE_RESOLVING && node->addresses_tried && node->failure.step >= step) {
+        node->failure.denied = false;
+        return;
+    }
+    rli_node_note_failure(node, RL_NODE_UNREACHABLE, sys_errno, words);
+    node->failure.step = (uint8_t)step;
+}
+
 /* What was noted ends this attempt: the next address, or none. */
 static void try_another(struct rli_node *node, rli_instant now)
 {
@@ -348,7 +379,7 @@ void rli_node_failed(struct rli_node *node, int sys_errno, rli_instant now)
     assert(node->state == RLI_NODE_RESOLVING || node->state == RLI_NODE_CONNECTING || node->state == RLI_NODE_GREETING);
     if (rli_node_greet_without_hello(node, sys_errno, now))
         return;
-    rli_node_note_failure(node, RL_NODE_UNREACHABLE, sys_errno, unsecured ? "TLS: no answer; is this a TLS port?" : NULL);
+    note_address_failure(node, rli_node_step(node), sys_errno, unsecured ? RLI_NO_TLS_ANSWER : NULL);
     if (node->conn.forbidden)
         rli_node_note_failure(node, RL_NODE_UNREACHABLE, EPERM,
                               "a remote server has announced a loopback, link-local or multicast address");
@@ -363,7 +394,7 @@ void rli_node_insecure(struct rli_node *node, const char *words, bool denied, rl
     switch (node->state) {
     case RLI_NODE_CONNECTING:
     case RLI_NODE_GREETING:
-        rli_node_note_failure(node, RL_NODE_UNREACHABLE, EPROTO, words);
+        note_address_failure(node, RLI_STEP_TLS, EPROTO, words);
         node->failure.denied = denied;
         try_another(node, now);
         break;

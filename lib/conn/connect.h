@@ -22,6 +22,9 @@ rli_instant rli_node_backs_off_until(const struct rli_node *node);
 bool rli_node_backing_off(const struct rli_node *node, rli_instant now);
 void rli_node_end_backoff(struct rli_node *node); /* The cause of its last failure may be gone. */
 
+/* The step at which the node's connection, or its attempt at one, stands now. */
+enum rli_connection_step rli_node_step(const struct rli_node *node);
+
 /* ---- Events from the driver ------------------------------------------------------------------ */
 
 void rli_node_resolved(struct rli_node *node, uint32_t count, const char *error, rli_instant now); /* into `addresses` */

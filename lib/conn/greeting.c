@@ -141,9 +141,20 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, ui
     sight->run[at + length] = '\0';
 }
 
+void rli_sight_note_refusal(struct rli_sight *sight, const struct rli_reply *reply, const char *need)
+{
+    if (rli_is_withheld(reply) && !sight->refusal[0])
+        snprintf(sight->refusal, sizeof sight->refusal, "%.*s; %s", (int)rli_min((int64_t)rli_error_words(reply), 160), reply->text,
+                 need);
+}
+
 static void learn_memory(struct rli_sight *sight, uint8_t what, const struct rli_reply *reply)
 {
-    sight->denied |= what >= GREET_CANARY && rli_is_withheld(reply);
+    if (what >= GREET_CANARY && !sight->denied && rli_is_withheld(reply)) { /* This matters with every URL, unlike INFO. */
+        sight->denied = true;
+        sight->refusal[0] = '\0';
+    }
+    rli_sight_note_refusal(sight, reply, what >= GREET_CANARY ? RLI_NEEDS_CANARY : "a Cluster URL needs INFO");
     sight->no_script_time |= what == GREET_AGE && reply->type == RLI_ERROR && strstr(reply->text, "TIME is refused");
     sight->unread |= what == GREET_CANARY && reply->type == RLI_ERROR;
     sight->redirected |= rli_is_redirect(reply);
@@ -184,6 +195,8 @@ enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const stru
     /* A busy server would be taken for one that never tells its run. */
     bool must = what == GREET_AUTH || what == GREET_SELECT || (of_memory && rli_is_busy(reply));
 
+    /* Without a login nothing works. HELLO is left out, since its error advises a form of HELLO that no URL can ask for. */
+    must |= what != GREET_HELLO && reply->type == RLI_ERROR && strncmp(reply->text, "NOAUTH", strlen("NOAUTH")) == 0;
     if (reply->type == RLI_ERROR && (must || rli_is_fatal(reply))) {
         rli_failure_note(failure, RL_NODE_ERROR, 0, reply->text, rli_error_words(reply));
         failure->denied = rli_is_denial(reply) || (what == GREET_AUTH && !rli_is_fatal(reply));

@@ -32,7 +32,8 @@ struct rli_sight {
     bool cluster_down;
     bool replica;
     bool has_replid;
-    bool own_data; /* as far as it knows, it has not been a replica */
+    char refusal[RLI_MAX_WORDS]; /* the first refusal of a command that data loss detection needs; "" = none */
+    bool own_data;               /* as far as it knows, it has not been a replica */
 };
 
 struct rli_greeting {
@@ -55,6 +56,10 @@ void rli_greeting_plan_login(struct rli_greeting *greeting, const struct rli_url
 /* The i-th of its commands. */
 void rli_greeting_command(const struct rli_greeting *greeting, uint32_t i, const struct rli_url *url, const struct rli_env *env,
                           const char *canary_key, struct rli_command *ret);
+
+/* Keeps the server's words if they are the first refusal. `need` says what the command is needed for. */
+RLI_COLD void rli_sight_note_refusal(struct rli_sight *sight, const struct rli_reply *reply, const char *need);
+#define RLI_NEEDS_CANARY "data loss detection needs GET and SET on redlatch-trust*, and TIME, also in scripts"
 
 enum rli_greeted { RLI_GREETED_SO_FAR, RLI_GREETED_WHOLLY, RLI_GREETED_NOT };
 

@@ -95,6 +95,7 @@ struct rli_answer {
     bool outdated;          /* a GRACE only because the canary has changed; the new one may allow the lock (R7) */
     bool explains;          /* a refused attempt: holder_left, holder and the two permits below are set */
     bool misrouted;         /* an ERROR: the URL is of the wrong kind for this server, a Sentinel or another shard of a cluster */
+    uint8_t step;           /* enum rli_connection_step at which a connection has failed; 0 for the request's own failure */
     int sys_errno;          /* of a failure without a reply */
     rli_instant sent;       /* no later than the sending of the request's first byte; RLI_GONE if it was never sent */
     rli_instant at;         /* when the answer came; RLI_GONE if none did */

@@ -59,7 +59,7 @@ static void ask_one_thing(const struct rli_op *op, enum rli_kind kind, enum rli_
 RLI_COLD static void ask_aside(const struct rli_op *op, const struct rli_actions *a, uint32_t nodes, rli_instant now)
 {
     for (int question = RLI_ASK_REPLICATION; a->kind == RLI_INFO && question < RLI_ASK_SHARDS; question++)
-        if (question == RLI_ASK_REPLICATION || op->with_text) /* the others are only for the report */
+        if (question == RLI_ASK_REPLICATION || !op->without_findings)
             ask_one_thing(op, RLI_ASK, question, nodes, a->wake, now);
     for (uint32_t i = 0; a->kind == RLI_EXTEND && i < op->engine->env->terms.nodes; i++)
         if (nodes & rli_bit(i) && op->engine->voters[i].facts.of[RLI_FACT_CLUSTER] == 1)

@@ -53,6 +53,7 @@ struct rli_op {
     struct rli_ticket *ticket;               /* acquire: its place in the lock's queue */
     struct rli_in_line line;                 /* ... and among those of this client who wait for it */
     bool with_text;                          /* keep the servers' words: there is a report to fill */
+    bool without_findings;                   /* check: nobody will read findings, so the settings are not asked for */
     bool whole_script;                       /* send the script's text, so that no later request overtakes a retry after NOSCRIPT */
     bool repairs;                            /* it only reads, but records a data loss that it finds (R3) */
     bool no_wait;                            /* at its deadline, requests that were sent stay pending */

@@ -81,7 +81,7 @@ void rli_result_move(struct rli_result *to, struct rli_result *from)
 void rli_result_set(struct rli_result *result, const struct rli_answer *answer, const struct rli_url *node)
 {
     rli_result_clear(result, answer->outcome);
-    result->sys_errno = answer->sys_errno;
+    result->sys_errno = (int16_t)answer->sys_errno;
     if (answer->at != RLI_GONE && answer->sent != RLI_GONE)
         result->rtt_us = rli_until(answer->at, answer->sent) / 1000;
     if (node && answer->text)
@@ -94,6 +94,20 @@ void rli_result_set(struct rli_result *result, const struct rli_answer *answer, 
     result->grace_elapsed = answer->grace_elapsed;
     result->fence = answer->fence;
     result->waiting = (uint32_t)answer->rank;
+}
+
+void rli_result_set_cause(struct rli_result *result, const struct rli_answer *answer, const struct rli_failure *cause,
+                          const struct rli_url *node)
+{
+    struct rli_answer explained = *answer;
+
+    explained.sys_errno = cause->sys_errno;
+    explained.text = cause->words_len ? cause->words : NULL;
+    explained.text_len = cause->words_len;
+    rli_result_set(result, &explained, node);
+    result->step = cause->step;
+    result->hint = cause->hint;
+    result->server = cause->server;
 }
 
 void rli_result_say(struct rli_result *result, const char *text, const struct rli_url *node)

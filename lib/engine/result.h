@@ -5,15 +5,17 @@
 
 #include "core/quorum.h"
 #include "env/url.h"
+#include "proto/answer.h"
 
-enum { RLI_RESULT_TEXT = 200 }; /* the size of the longest text, with its NUL */
+enum { RLI_RESULT_TEXT = 256 }; /* the size of the longest text, with its NUL */
 
 /* One node's result inside an operation. The texts are copies, made only if somebody will read them. */
 struct rli_result {
     int16_t outcome;
     bool has_token;
     uint8_t name; /* of several, the one that is held: 1 + its place; 0: there is one */
-    int sys_errno;
+    int16_t sys_errno;
+    uint8_t step, hint; /* of a failure: enum rli_connection_step, enum rl_hint */
     int64_t rtt_us;
     char *text;
     char *holder; /* "<id> <label>", or "<id> <token>" if has_token */
@@ -26,6 +28,9 @@ struct rli_result {
 /* Notes an answer, and keeps its words unless `node` is NULL: escaped, cut, and without the node's password (without memory for them
  * they are dropped). */
 void rli_result_set(struct rli_result *result, const struct rli_answer *answer, const struct rli_url *node);
+/* The same for a failed request, with the cause that rli_voter_explain has found. The outcome stays the answer's. */
+RLI_COLD void rli_result_set_cause(struct rli_result *result, const struct rli_answer *answer, const struct rli_failure *cause,
+                                   const struct rli_url *node);
 void rli_result_clear(struct rli_result *result, int outcome);
 void rli_result_move(struct rli_result *to, struct rli_result *from);
 RLI_COLD void rli_result_say(struct rli_result *result, const char *text, const struct rli_url *node); /* adds words to an answer */

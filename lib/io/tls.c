@@ -30,7 +30,7 @@ struct rli_tls_context {
 
 struct rli_tls {
     const struct rli_url *origin;        /* of an announced host; else NULL */
-    char announced[MAX_SERVER_NAME + 1]; /* that host, if a certificate for it is enough; else "" */
+    char announced[MAX_SERVER_NAME + 1]; /* that host */
     SSL_verify_cb their_verify;          /* of the caller's SSL_CTX, or NULL */
     struct rli_tls_context *context;
     uint32_t node;
@@ -43,6 +43,7 @@ struct rli_tls {
     bool answered;   /* it has sent plaintext: it accepts us */
     bool ended;      /* nothing more will be read */
     bool denied;     /* as of rli_tls_fault */
+    bool unlisted;   /* the certificate is for the announced host, which is not enough (T8) */
     char fault[MAX_FAULT];
 };
 
@@ -80,6 +81,8 @@ static const char *words_of(const struct rli_tls *tls, unsigned long error)
 {
     const char *words;
 
+    if (tls->unlisted)
+        return RLI_ONLY_ANNOUNCED_NAME;
     if (ERR_GET_LIB(error) == ERR_LIB_SSL && ERR_GET_REASON(error) == SSL_R_CERTIFICATE_VERIFY_FAILED)
         return X509_verify_cert_error_string(SSL_get_verify_result(tls->ssl));
     if (ERR_GET_LIB(error) == ERR_LIB_SSL && ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER && !SSL_is_init_finished(tls->ssl))
@@ -274,14 +277,16 @@ static bool is_certified(X509 *certificate, const char *host)
 /* OpenSSL checks the certificate of an announced host against one name. If only that fails, the other names that T8 allows are tried. */
 static int verify_announced(int ok, X509_STORE_CTX *store)
 {
-    const struct rli_tls *tls = SSL_get_app_data(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    struct rli_tls *tls = SSL_get_app_data(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
     int error = X509_STORE_CTX_get_error(store);
 
     if (!ok && (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH)) {
         X509 *certificate = X509_STORE_CTX_get0_cert(store);
-        ok = is_certified(certificate, tls->announced);
+        bool as_announced = is_certified(certificate, tls->announced);
+        ok = as_announced && tls->context->own_ca;
         for (uint32_t i = 0; i < tls->origin->host_count && !ok; i++)
             ok = is_certified(certificate, tls->origin->hosts[i].host);
+        tls->unlisted = as_announced && !ok;
         if (ok)
             X509_STORE_CTX_set_error(store, X509_V_OK);
     }
@@ -312,8 +317,7 @@ static bool expect_announced(struct rli_tls *tls, const char *host)
 
     if (!certified_name(host, name) || SSL_set_app_data(tls->ssl, tls) != 1)
         return false;
-    if (context->own_ca)
-        memcpy(tls->announced, name, strlen(name) + 1);
+    memcpy(tls->announced, name, strlen(name) + 1);
     tls->their_verify = SSL_get_verify_callback(tls->ssl);
     SSL_set_verify(tls->ssl, SSL_get_verify_mode(tls->ssl), verify_announced);
     if (context->server_name[0])

@@ -4,6 +4,7 @@
 
 #include "redlatch.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -340,6 +341,7 @@ void rli_failure_note(struct rli_failure *failure, int outcome, int sys_errno, c
     failure->outcome = outcome;
     failure->sys_errno = sys_errno;
     failure->denied = failure->misrouted = false;
+    failure->step = failure->hint = 0;
     failure->words_len = words_len < sizeof failure->words ? words_len : sizeof failure->words;
     if (failure->words_len)
         memcpy(failure->words, words, failure->words_len);
@@ -351,7 +353,28 @@ struct rli_answer rli_failure_answer(const struct rli_failure *failure)
 
     answer.denied = failure->denied;
     answer.misrouted = failure->misrouted;
+    answer.step = failure->step;
     answer.text = failure->words_len ? failure->words : NULL;
     answer.text_len = failure->words_len;
     return answer;
+}
+
+void rli_describe_failure(int step, int sys_errno, const char *words, size_t words_len, char *text, size_t size)
+{
+    static const char *const steps[] = {[RLI_STEP_NONE] = "",
+                                        [RLI_STEP_RESOLVE] = "resolve: ",
+                                        [RLI_STEP_CONNECT] = "connect: ",
+                                        [RLI_STEP_TLS] = "TLS: ",
+                                        [RLI_STEP_LOGIN] = "login: ",
+                                        [RLI_STEP_DISCOVERY] = "discovery: ",
+                                        [RLI_STEP_COMMAND] = "command: "};
+
+    if (!words_len && sys_errno) {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): strerror is safe in glibc and musl. */
+        words = sys_errno == ETIMEDOUT ? "timed out" : strerror(sys_errno);
+        words_len = strlen(words);
+    }
+    bool named = words_len >= strlen("TLS: ") && memcmp(words, "TLS: ", strlen("TLS: ")) == 0;
+
+    snprintf(text, size, "%s%.*s", named || !words_len ? "" : steps[step], (int)words_len, words_len ? words : "");
 }

@@ -60,19 +60,38 @@ bool rli_is_replica(const char *info); /* ... or is it a replica now? */
 
 /* Why a connection, or an attempt at one, came to nothing: kept for those who ask meanwhile. */
 
-enum { RLI_MAX_WORDS = 200 };
+enum { RLI_MAX_WORDS = 256 };
 
 #define RLI_IS_SENTINEL "this is a Sentinel's port" /* the words of a handshake that has met one */
+#define RLI_NO_TLS_ANSWER "TLS: no answer; is this a TLS port?"
+#define RLI_ONLY_ANNOUNCED_NAME "the certificate is valid for the announced name, but for no host of the URL"
+#define RLI_LACKS_IDS "INFO shows no run_id or no replication id, without which a failover would go unnoticed"
+
+/* The steps on the way to a reply, in their order. LOGIN is the whole handshake, and DISCOVERY the poll for the primary. */
+enum rli_connection_step {
+    RLI_STEP_NONE,
+    RLI_STEP_RESOLVE,
+    RLI_STEP_CONNECT,
+    RLI_STEP_TLS,
+    RLI_STEP_LOGIN,
+    RLI_STEP_DISCOVERY,
+    RLI_STEP_COMMAND
+};
 
 struct rli_failure {
     int outcome; /* RL_NODE_UNREACHABLE or RL_NODE_ERROR */
     int sys_errno;
     bool denied, misrouted;
+    uint8_t step;    /* enum rli_connection_step */
+    uint8_t hint;    /* enum rl_hint; topology/cause.c sets it */
+    uint32_t server; /* the serial of the node at fault, as rli_voter_explain has found it */
     size_t words_len;
     char words[RLI_MAX_WORDS];
 };
 
 void rli_failure_note(struct rli_failure *failure, int outcome, int sys_errno, const char *words, size_t words_len);
 RLI_COLD struct rli_answer rli_failure_answer(const struct rli_failure *failure); /* its text points into the failure */
+/* Writes the step and the words, or else the text of the errno, as in "connect: Connection refused". Without either it is "". */
+RLI_COLD void rli_describe_failure(int step, int sys_errno, const char *words, size_t words_len, char *text, size_t size);
 
 #endif

@@ -165,6 +165,20 @@ static void fail_unconfirmed(struct rli_discovery *d, struct rli_request *reques
     engine_sink(d)->lost(request, &why, now);
 }
 
+/* A request whose primary has failed goes back to wait for a poll. Unless that poll fails too, the primary is the cause. */
+RLI_COLD const struct rli_node *rli_discovery_explain(const struct rli_voter *voter, const struct rli_node *route, const char *key,
+                                                      size_t key_len, struct rli_failure *ret)
+{
+    const struct rli_discovery *d = voter->state;
+    const struct rli_shard *shard = owner_of(d, slot_of(d, key, key_len));
+    const struct rli_node *node = route != d->unrouted ? route : shard && !d->unrouted->backoff ? shard->node : NULL;
+
+    if (node && (node->state != RLI_NODE_READY || node->owed.first || node->waiting.first))
+        return node;
+    rli_sources_explain(&d->sources, ret);
+    return NULL;
+}
+
 static void send_to(struct rli_discovery *d, struct rli_node *node, struct rli_request *request, rli_instant now)
 {
     struct rli_answer why = rli_answer_lost(request->cleans ? RL_NODE_UNREACHABLE : RL_NODE_NOT_ASKED, 0);
@@ -671,11 +685,8 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
 
 static void lost(struct rli_request *request, const struct rli_answer *why, rli_instant now)
 {
-    static const char unconfirmed[] = "too few servers confirm the new primary";
-    static const char undecided[] = "it has no canary, and not all other servers have said whether they have one";
     struct rli_discovery *d = discovery_of(request);
     struct rli_node *node = request->route;
-    struct rli_answer answer = *why;
     bool harmless = request->sent == RLI_GONE || !request->creates;
 
     if (node == d->unrouted) {
@@ -694,11 +705,7 @@ static void lost(struct rli_request *request, const struct rli_answer *why, rli_
         park(d, request);
         return;
     }
-    if (!answer.text && (node->trust.bare || rli_node_awaits_poll_since(node) != RLI_NEVER)) {
-        answer.text = node->trust.bare ? undecided : unconfirmed;
-        answer.text_len = strlen(answer.text);
-    }
-    engine_sink(d)->lost(request, &answer, now);
+    engine_sink(d)->lost(request, why, now);
 }
 
 RLI_HOT static void proved(struct rli_request *request, bool good, rli_instant now)

@@ -58,11 +58,13 @@ bool rli_discovery_holds_back(struct rli_voter *voter, struct rli_request *reque
                               const int64_t *values, uint32_t value_count);
 void rli_discovery_tick(struct rli_voter *voter, rli_instant now);
 bool rli_discovery_survey(struct rli_voter *voter, rli_instant since);
+const struct rli_node *rli_discovery_explain(const struct rli_voter *voter, const struct rli_node *route, const char *key,
+                                             size_t key_len, struct rli_failure *ret);
 const char *rli_discovery_shard_key(const struct rli_voter *voter, uint32_t shard);
 
 #define RLI_DISCOVERY_METHODS                                                                                                      \
     .close = rli_discovery_close, .route = rli_discovery_route, .refresh = rli_discovery_refresh,                                  \
     .holds_back = rli_discovery_holds_back, .tick = rli_discovery_tick, .shard_key = rli_discovery_shard_key,                      \
-    .survey = rli_discovery_survey, .hurry = rli_discovery_hurry
+    .survey = rli_discovery_survey, .hurry = rli_discovery_hurry, .explain = rli_discovery_explain
 
 #endif

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 redlatch_sources += files(
   'admin.c',
+  'cause.c',
   'cluster.c',
   'discovery.c',
   'placeholder.c',

@@ -190,24 +190,37 @@ static void identify(struct rli_source *source)
 
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
-/* Keeps the most telling failure of the poll: a refusal of our credentials, else any words from a server. */
+/* Writes the source's address, and the cause of its failure. */
+static void explain_source(const struct rli_sources *sources, const struct rli_source *source, const struct rli_answer *why,
+                           struct rli_failure *ret)
+{
+    struct rli_failure cause;
+    char words[sizeof ret->words];
+    int length = snprintf(words, sizeof words, "%.*s: ", (int)sizeof words / 2, source->node->url->shown);
+
+    rli_node_explain(sources->voter, source->node, why, &cause);
+    rli_describe_failure(cause.step, cause.sys_errno, cause.words, cause.words_len, words + length, sizeof words - (size_t)length);
+    rli_failure_note(ret, why->outcome == RL_NODE_ERROR ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, why->sys_errno, words,
+                     strlen(words));
+    ret->denied = why->denied;
+    ret->step = cause.step;
+    ret->hint = cause.hint;
+}
+
+/* Keeps the most telling failure of the poll: a refusal of our credentials, else any words from a server, else the first of those
+ * that got furthest. */
 static void note_failure(struct rli_sources *sources, struct rli_source *source, const struct rli_answer *why)
 {
-    struct rli_failure *failure = &sources->failure;
-    char endpoint[RLI_ENDPOINT], words[RLI_ENDPOINT + sizeof failure->words];
-    int length;
+    struct rli_failure *kept = &sources->failure, failure;
 
     source->done_in = sources->poll;
     if (why->denied)
         source->denied_in = sources->poll;
-    if (failure->denied || (failure->outcome == RL_NODE_ERROR && why->outcome != RL_NODE_ERROR))
+    if (kept->denied || (kept->outcome == RL_NODE_ERROR && !why->denied))
         return;
-    rli_url_endpoint(source->node->url, endpoint);
-    length = snprintf(words, sizeof words, "%s: %.*s", endpoint, why->text ? (int)why->text_len : RLI_ENDPOINT,
-                      why->text ? why->text : "no answer");
-    rli_failure_note(failure, why->outcome == RL_NODE_ERROR ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, why->sys_errno, words,
-                     (size_t)rli_min(length, (int64_t)sizeof words - 1));
-    failure->denied = why->denied;
+    explain_source(sources, source, why, &failure);
+    if (!kept->outcome || failure.outcome == RL_NODE_ERROR || failure.step > kept->step)
+        *kept = failure;
 }
 
 /* A source that still owes an earlier poll its answer is asked again when that has come. */
@@ -457,12 +470,34 @@ static bool is_denied(const struct rli_sources *sources, uint32_t all, bool know
     return knows_sources ? 2 * refusals >= all : 2 * refusals > all;
 }
 
+/* The poll's most telling failure, or else what a source that has not answered yet is waiting for. */
+static struct rli_failure find_failure(const struct rli_sources *sources)
+{
+    struct rli_failure failure = sources->failure;
+
+    for (const struct rli_source *source = sources->first; source && !failure.outcome; source = source->next) {
+        struct rli_answer why = rli_answer_lost(RL_NODE_UNREACHABLE, ETIMEDOUT);
+
+        if (source->named_in == sources->poll && source->done_in != sources->poll)
+            explain_source(sources, source, &why, &failure);
+    }
+    return failure;
+}
+
+/* A seed has no vote unless the cluster announces the address at which it was reached. */
+static const char *seed_without_vote(const struct rli_sources *sources)
+{
+    for (const struct rli_source *source = sources->first; source && sources->rules->asks_primaries; source = source->next)
+        if (source->answered_in == sources->poll && !source->answer.self)
+            return source->node->url->shown;
+    return NULL;
+}
+
 void rli_sources_explain(const struct rli_sources *sources, struct rli_failure *ret)
 {
-    const struct rli_failure *failure = &sources->failure;
     uint32_t answered = sources->tally.voters, all = sources->tally.sources;
-    char limit[64] = "", words[sizeof limit + 2 * sizeof ret->words];
-    int length;
+    const char *seed = seed_without_vote(sources);
+    char limit[64] = "", count[RLI_ENDPOINT + 120], words[sizeof limit + sizeof count + 2 * sizeof ret->words];
 
     if (sources->running && sources->previous.outcome) { /* this poll has not had its time yet */
         *ret = sources->previous;
@@ -474,15 +509,25 @@ void rli_sources_explain(const struct rli_sources *sources, struct rli_failure *
     if (!all)
         all = sources->voter->url->host_count;
     bool denied = is_denied(sources, all, knows_sources);
+    struct rli_failure failure = find_failure(sources);
 
     if (rli_servers_are_full(sources->voter->servers))
         snprintf(limit, sizeof limit, "the client is at its limit of %d connections; ", RLI_MAX_CONNECTIONS);
-    length = snprintf(words, sizeof words, "%s%u of %u %s answered%s%s%.*s", limit, answered, all, sources->rules->noun,
-                      2 * answered > all ? ", but no majority names a reachable primary" : "", failure->words_len ? "; " : "",
-                      (int)failure->words_len, failure->words);
-    rli_failure_note(ret, denied ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, failure->outcome ? failure->sys_errno : ETIMEDOUT, words,
+    if (seed && !knows_sources)
+        snprintf(count, sizeof count, "the seed %s knows of no primary with slots", seed);
+    else if (seed && 2 * answered <= all)
+        snprintf(count, sizeof count, "the seed %s replied, but %u of %u %s answered at their announced addresses", seed, answered,
+                 all, sources->rules->noun);
+    else
+        snprintf(count, sizeof count, "%u of %u %s answered", answered, all, sources->rules->noun);
+    int length = snprintf(words, sizeof words, "%s%s%s%s%.*s", limit, count,
+                          2 * answered > all ? ", but no majority names a reachable primary" : "", failure.words_len ? "; " : "",
+                          (int)failure.words_len, failure.words);
+    rli_failure_note(ret, denied ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, failure.outcome ? failure.sys_errno : ETIMEDOUT, words,
                      (size_t)length);
     ret->denied = denied;
+    ret->step = RLI_STEP_DISCOVERY;
+    ret->hint = failure.hint;
 }
 
 /* ---- The sink of a source's node ------------------------------------------------------------- */
@@ -511,13 +556,14 @@ static void sent(struct rli_request *request, rli_instant now)
     rli_map_parser_begin(&source->parser, sources->rules->reply, origin, &source->answer);
 }
 
-static struct rli_answer bad_answer(enum rli_map_status status, const struct rli_reply *reply)
+static struct rli_answer bad_answer(enum rli_map_status status, const struct rli_reply *reply, rli_instant sent_at)
 {
     struct rli_answer why = rli_answer_lost(RL_NODE_ERROR, 0);
 
     why.text = status == RLI_MAP_REFUSED ? reply->text : rli_map_status_text(status);
     why.text_len = status == RLI_MAP_REFUSED ? rli_error_words(reply) : strlen(why.text);
     why.denied = rli_is_denial(reply);
+    why.sent = sent_at;
     return why;
 }
 
@@ -534,7 +580,7 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
         if (sources->running && source->named_in == sources->poll)
             ask(sources, source, now);
     } else if (status != RLI_MAP_OK) {
-        struct rli_answer why = bad_answer(status, reply);
+        struct rli_answer why = bad_answer(status, reply, request->sent);
         note_failure(sources, source, &why);
     } else {
         source->answered_in = source->done_in = sources->poll;

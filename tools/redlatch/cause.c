@@ -56,11 +56,11 @@ bool cause_is_permanent(const rl_report *report)
     return hopeless > 0 && 2 * hopeless >= servers;
 }
 
-static const char *summary_of(int rc)
+static const char *summary_of(int rc, const rl_report *report)
 {
     switch (rc) {
     case RL_E_NO_QUORUM:
-        return "too few servers available";
+        return rl_report_count(report) == 1 ? "unavailable" : "too few servers available";
     case RL_E_AUTH:
         return "access denied";
     case RL_LOST:
@@ -79,7 +79,7 @@ static void explain(const char *name, const char *retrying, int rc, const rl_rep
     if (rc == RL_E_INVALID && servers_name_fault(name))
         say("%s: %s", *name ? name : "''", servers_name_fault(name));
     else
-        say("%s: %s%s%s%s", name, summary_of(rc), retrying, report ? ": " : "", details);
+        say("%s: %s%s%s%s", name, summary_of(rc, report), retrying, report ? ": " : "", details);
     advise(name, report, true);
 }
 

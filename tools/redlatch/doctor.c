@@ -47,7 +47,7 @@ static void add(int severity, const char *server, const char *text, const char *
 /* A server that works may still have something to report, such as a grace period or waiters that must poll. */
 static void add_node(const rl_node_result *node, int rc)
 {
-    const char *text = *node->text ? node->text : node->sys_errno ? strerror(node->sys_errno) : rl_stroutcome(node->outcome);
+    const char *text = *node->cause ? node->cause : rl_stroutcome(node->outcome);
     const char *server = *node->server ? node->server : node->node;
     char advice[TEXT];
 

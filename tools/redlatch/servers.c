@@ -186,7 +186,7 @@ static int new_client(const struct options *options, rl_client **ret_client)
     if (rc == RL_OK)
         return 0;
     int fault = rl_find_fault(settings.urls, &settings.options, NULL, NULL);
-    const char *file = file_at_fault(fault), *why = fault ? rl_strfault(fault) : rl_strstatus(rc);
+    const char *file = file_at_fault(fault), *why = fault ? rl_strfault(fault) : rl_last_error();
     if (file)
         say("%s: %s", file, access(file, R_OK) != 0 ? strerror(errno) : why);
     else if (at == SIZE_MAX)

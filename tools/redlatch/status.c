@@ -206,7 +206,7 @@ static void print_servers(const struct look *look)
     }
     for (size_t i = 0; i < rl_report_count(look->report); i++) {
         rl_node_result node = server(look, i);
-        const char *text = *node.text ? node.text : node.sys_errno ? strerror(node.sys_errno) : "";
+        const char *text = node.cause;
         printf("  ");
         print_escaped(node.node, strlen(node.node));
         printf("   %s%s%s", *node.holder_id ? node.holder_id : rl_stroutcome(node.outcome), *text ? ": " : "", text);

@@ -578,7 +578,7 @@ static void bad_topology_replies_are_explained(void **state)
         {true, "*1|*1|*1|*1|*1|*1|:1|", "not a Redis server's answer"},
         {true, "*1|*3|:0|:16383|*3|$6|/tmp/s|:@|$1|a|", "invalid host"},
         {true, "*1|*3|:0|:16383|*3|$1|?|:@|$1|a|", "0 of 1 cluster nodes"},
-        {true, "*0|", "0 of 1 cluster nodes"},
+        {true, "*0|", "knows of no primary"},
         {true, "-ERR This instance has cluster support disabled|", "cluster support disabled"},
         {false, "-ERR No such master with that name|", "No such master"},
         {false, "*2|$2|ip|$1|?|", "malformed"},
@@ -813,9 +813,12 @@ static void certificates_of_announced_hosts(void **state)
         bool own_ca;
         const char *error;
     } cases[] = {
-        {"localhost", "named", NULL, false, NULL},           {"127.0.0.1", "named", NULL, false, NULL}, /* the URL's second host */
-        {"localhost", "announced", NULL, false, "mismatch"}, {"localhost", "announced", NULL, true, NULL},
-        {"localhost", "other", NULL, true, "mismatch"},      {"localhost", "other", "other.test", false, NULL},
+        {"localhost", "named", NULL, false, NULL},
+        {"127.0.0.1", "named", NULL, false, NULL}, /* the URL's second host */
+        {"localhost", "announced", NULL, false, "list the host in the URL"},
+        {"localhost", "announced", NULL, true, NULL},
+        {"localhost", "other", NULL, true, "mismatch"},
+        {"localhost", "other", "other.test", false, NULL},
         {"localhost", "untrusted", NULL, true, "self"},
     };
     char dir[256], url[URL];

@@ -92,8 +92,8 @@ static void long_texts_are_cut(void **state)
             struct rli_answer answer = answer_with(text, length);
             rl_node_result node = through(report, &answer, true);
             size_t shown = strlen(node.text), whole = escapes == 1 ? 4 * length : escapes == 2 && length ? length + 3 : length;
-            assert_true(shown == whole || (shown < whole && shown >= 190 && shown < 200));
-            assert_true(shown < 200);
+            assert_true(shown == whole || (shown < whole && shown >= RLI_RESULT_TEXT - 10 && shown < RLI_RESULT_TEXT));
+            assert_true(shown < RLI_RESULT_TEXT);
             for (size_t i = 0; i < shown; i++)
                 if (node.text[i] == '\\') {
                     assert_memory_equal(node.text + i, "\\x0a", 4);
@@ -256,7 +256,7 @@ static void fill(rl_report *report, uint32_t count)
         snprintf(text[i], sizeof text[i], "text %u", i);
         urls[i].shown = i == 3 ? NULL : shown[i];
         results[i] = (struct rli_result){.outcome = (int16_t)(i % 9),
-                                         .sys_errno = (int)i + 100,
+                                         .sys_errno = (int16_t)(i + 100),
                                          .rtt_us = i * INT64_C(10000000000),
                                          .text = i == 5 ? NULL : text[i]};
     }
@@ -348,8 +348,10 @@ static rl_report *report_of(uint32_t count, const int *outcomes, const int *errn
     for (uint32_t i = 0; i < count; i++) {
         snprintf(shown[i], sizeof shown[i], "%s://10.0.0.%u", i == 3 ? "unix" : "redis", i + 1);
         urls[i].shown = shown[i];
-        results[i] = (struct rli_result){
-            .outcome = (int16_t)outcomes[i], .holder_left = RLI_NEVER, .sys_errno = errnos[i], .text = (char *)(uintptr_t)texts[i]};
+        results[i] = (struct rli_result){.outcome = (int16_t)outcomes[i],
+                                         .holder_left = RLI_NEVER,
+                                         .sys_errno = (int16_t)errnos[i],
+                                         .text = (char *)(uintptr_t)texts[i]};
     }
     rli_report_fill(report, urls, results, count);
     return report;

@@ -761,7 +761,7 @@ static void the_resolvers_words_are_kept(void **state)
         begin_at((struct rli_url){.host = name, .port = 6379});
         ask(RLI_SET, "a", 250 * MS);
         rli_node_resolved(&alone.node, 0, text, fake.now);
-        snprintf(expected, sizeof expected, "unreachable,\"%.200s\"", text);
+        snprintf(expected, sizeof expected, "unreachable,\"%.*s\"", RLI_MAX_WORDS, text);
         expect_refusal(RLI_SET, false, false,
                        (memmove(alone.log, alone.log + 2, sizeof alone.log - 2), alone.logged = 0, expected));
         end();

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: MIT */
+/* cause.c - finds the cause of a request's failure: the server, the step at which it failed, and the likely fix.
+ *
+ * Every report of a failure is made from what this file returns. A cause only explains: no decision about a lock depends on it. */
+#include "topology/topology.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* ---- Hints ----------------------------------------------------------------------------------- */
+
+static bool says(const struct rli_failure *failure, const char *words)
+{
+    return memmem(failure->words, failure->words_len, words, strlen(words)) != NULL;
+}
+
+static bool begins(const struct rli_failure *failure, const char *words)
+{
+    return failure->words_len >= strlen(words) && memcmp(failure->words, words, strlen(words)) == 0;
+}
+
+static int hint_of_tls(const struct rli_failure *failure, bool behind_sentinel)
+{
+    if (says(failure, "client certificate"))
+        return RL_HINT_CLIENT_CERTIFICATE;
+    if (says(failure, "is this a TLS port") || says(failure, "closed during the handshake") || failure->sys_errno != EPROTO)
+        return behind_sentinel ? RL_HINT_SENTINEL_TLS : RL_HINT_PLAIN_PORT;
+    if (says(failure, RLI_ONLY_ANNOUNCED_NAME))
+        return RL_HINT_ANNOUNCED_CERTIFICATE;
+    return says(failure, "certificate") || says(failure, "mismatch") ? RL_HINT_CERTIFICATE : RL_HINT_NONE;
+}
+
+static int hint_of_login(const struct rli_failure *failure, const struct rli_node *node)
+{
+    if (says(failure, "without any password configured") || says(failure, "no password is set"))
+        return node->sentinel ? RL_HINT_SENTINEL_PASSWORD : RL_HINT_NO_PASSWORD;
+    if (begins(failure, "NOAUTH"))
+        return node->sentinel ? RL_HINT_SENTINEL_PASSWORD : RL_HINT_PASSWORD;
+    if (begins(failure, "WRONGPASS") || begins(failure, "ERR invalid password"))
+        return node->sentinel ? RL_HINT_SENTINEL_PASSWORD : RL_HINT_WRONG_PASSWORD;
+    return RL_HINT_NONE;
+}
+
+/* Returns the hint for a server of another kind than the URL says. */
+static int hint_of_kind(const struct rli_failure *failure, const struct rli_node *node)
+{
+    bool unknown = begins(failure, "ERR unknown command");
+
+    if (node->role == RLI_ROLE_STANDALONE && begins(failure, RLI_IS_SENTINEL))
+        return RL_HINT_SENTINEL;
+    if (node->role == RLI_ROLE_STANDALONE)
+        return begins(failure, "MOVED ") || begins(failure, "ERR SELECT is not allowed in cluster") ? RL_HINT_CLUSTER
+                                                                                                    : RL_HINT_NONE;
+    if (node->role != RLI_ROLE_SOURCE)
+        return begins(failure, RLI_LACKS_IDS) ? RL_HINT_NOT_CLUSTER : RL_HINT_NONE;
+    if (node->sentinel)
+        return says(failure, "No such master") ? RL_HINT_SERVICE : unknown ? RL_HINT_NOT_SENTINEL : RL_HINT_NONE;
+    return unknown || says(failure, "cluster support disabled") ? RL_HINT_NOT_CLUSTER : RL_HINT_NONE;
+}
+
+static int hint_of_command(const struct rli_failure *failure)
+{
+    if (says(failure, "command called from") && says(failure, "Unknown")) /* Valkey begins it with "ERR Unknown command". */
+        return RL_HINT_SCRIPT_COMMAND;
+    if (begins(failure, "ERR unknown command") || begins(failure, "ERR Unknown command"))
+        return RL_HINT_COMMAND;
+    if (!begins(failure, "NOPERM") && !says(failure, "The user executing the script") && !says(failure, "ACL failure in script"))
+        return RL_HINT_NONE;
+    return says(failure, " access ") && says(failure, " key") ? RL_HINT_ACL_KEYS : RL_HINT_ACL_COMMAND;
+}
+
+/* A TLS server closes the connection at the first plain command, sometimes after an alert. A source may have no handshake. */
+static bool may_expect_tls(const struct rli_failure *failure, const struct rli_node *node)
+{
+    bool closed = failure->sys_errno == ECONNRESET || failure->sys_errno == EPIPE;
+
+    if (node->url->tls || node->url->path || (failure->step != RLI_STEP_LOGIN && node->role != RLI_ROLE_SOURCE))
+        return false;
+    return closed || begins(failure, "not a Redis server");
+}
+
+static int hint_of_connecting(const struct rli_failure *failure, const struct rli_node *node)
+{
+    if (failure->sys_errno == ENOMEM || (node->env->connector && failure->words_len))
+        return RL_HINT_NONE;
+    if (failure->step == RLI_STEP_RESOLVE && failure->sys_errno == ETIMEDOUT)
+        return RL_HINT_SLOW_RESOLVER;
+    if (node->origin)
+        return RL_HINT_ANNOUNCED_ADDRESS;
+    if (failure->step == RLI_STEP_RESOLVE)
+        return RL_HINT_HOST_NAME;
+    return failure->sys_errno == ETIMEDOUT ? RL_HINT_TIMEOUT : RL_HINT_ADDRESS;
+}
+
+static int hint_of(const struct rli_failure *failure, const struct rli_voter *voter, const struct rli_node *node)
+{
+    bool behind_sentinel = voter->url->kind == RLI_URL_SENTINEL;
+
+    if (failure->step == RLI_STEP_TLS)
+        return hint_of_tls(failure, behind_sentinel);
+    if (failure->step == RLI_STEP_RESOLVE || failure->step == RLI_STEP_CONNECT)
+        return hint_of_connecting(failure, node);
+    if (may_expect_tls(failure, node))
+        return behind_sentinel ? RL_HINT_SENTINEL_TLS : RL_HINT_TLS_PORT;
+    if (!failure->words_len)
+        return failure->sys_errno == ETIMEDOUT ? RL_HINT_TIMEOUT : RL_HINT_NONE;
+    int hint = hint_of_login(failure, node);
+
+    hint = hint ? hint : hint_of_kind(failure, node);
+    return hint ? hint : hint_of_command(failure);
+}
+
+/* ---- Causes ---------------------------------------------------------------------------------- */
+
+static void set_words(struct rli_failure *failure, const char *words)
+{
+    failure->words_len = strlen(words);
+    memcpy(failure->words, words, failure->words_len);
+}
+
+/* A request has waited for this node in vain. An attempt that is still under way says less than an earlier one that got as far. */
+static void explain_wait(const struct rli_node *node, struct rli_failure *ret)
+{
+    enum rli_connection_step step = rli_node_step(node);
+
+    if (node->state != RLI_NODE_READY && node->backoff && node->failure.step &&
+        (node->state == RLI_NODE_OFF || node->failure.step >= step)) {
+        *ret = node->failure;
+        return;
+    }
+    ret->step = (uint8_t)step;
+    if (node->trust.bare)
+        set_words(ret, "it has no canary, and not all other servers have said whether they have one");
+    else if (rli_node_awaits_poll_since(node) != RLI_NEVER)
+        set_words(ret, "too few servers confirm the new primary");
+    else if (step == RLI_STEP_TLS)
+        set_words(ret, RLI_NO_TLS_ANSWER);
+}
+
+void rli_node_explain(const struct rli_voter *voter, const struct rli_node *node, const struct rli_answer *answer,
+                      struct rli_failure *ret)
+{
+    rli_failure_note(ret, answer->outcome, answer->sys_errno, answer->text, answer->text ? answer->text_len : 0);
+    ret->step = answer->step;
+    if (!ret->step && (answer->sent != RLI_GONE || answer->unknown || answer->denied))
+        ret->step = begins(ret, "NOAUTH") ? RLI_STEP_LOGIN : RLI_STEP_COMMAND;
+    else if (!ret->step && !answer->text && answer->sys_errno == ETIMEDOUT)
+        explain_wait(node, ret);
+    ret->hint = (uint8_t)hint_of(ret, voter, node);
+}
+
+struct rli_failure rli_voter_explain(const struct rli_voter *voter, const struct rli_node *route, struct rli_name key,
+                                     const struct rli_answer *answer)
+{
+    struct rli_answer waited = rli_answer_lost(RL_NODE_UNREACHABLE, ETIMEDOUT);
+    bool has_waited = answer->step == RLI_STEP_DISCOVERY || (!answer->step && !answer->text && answer->sys_errno == ETIMEDOUT);
+    struct rli_failure cause = {0};
+
+    if (!route)
+        route = rli_voter_route(voter, key.text, key.length);
+    const struct rli_node *node = route;
+
+    if (has_waited && voter->topology->explain)
+        node = voter->topology->explain(voter, route, key.text, key.length, &cause);
+    if (node)
+        rli_node_explain(voter, node, node == route && answer->step != RLI_STEP_DISCOVERY ? answer : &waited, &cause);
+    cause.server = rli_node_serial(node ? node : route);
+    return cause;
+}

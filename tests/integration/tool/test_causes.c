@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: MIT */
+/* test_causes.c - the common mistakes of a set-up, with each kind of URL: rl_last_error, `run` and `doctor` must name the step,
+ * the cause and the fix. With --all the whole table runs, and otherwise a sample. With RL_TEST_SHOW set, the messages are printed. */
+#include "tool.h"
+
+#include "../real/resolver.h"
+#include "../tls/certs.h"
+#include "deployment.h"
+#include "net.h"
+
+#include "redlatch.h"
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define PASSWORD "opensesame"
+#define SENTINEL_PASSWORD "watchword"
+
+enum kind { PLAIN, SENTINEL, CLUSTER, KINDS };
+enum { P = 1 << PLAIN, S = 1 << SENTINEL, C = 1 << CLUSTER, ALL = P | S | C };
+enum setup { OPEN, SECURED, ENCRYPTED, SETUPS };
+enum target { SERVERS, CLOSED_PORT, SILENT_PORT, UNKNOWN_NAME, SLOW_NAME, DATA_SERVER, A_SENTINEL };
+enum announced { ITSELF, CLOSED, SILENT, OTHER_TLS };
+
+struct mistake {
+    const char *name;
+    unsigned kinds, sampled;
+    enum setup setup;
+    enum target target;
+    enum announced announced;
+    bool tls, without_ca;
+    const char *login, *service, *query;
+    const char *denied;   /* These ACL rules restrict the user "limited". */
+    int status;           /* The acquisition returns this; 0 stands for RL_E_NO_QUORUM. */
+    const char *words[3]; /* They name the step and the cause, and then the fix. */
+};
+
+#define GOOD_SENTINELS "?sentinel_password=" SENTINEL_PASSWORD
+#define LIMITED .login = "limited:" PASSWORD "@", .status = RL_E_AUTH
+#define REFUSED .setup = SECURED, .status = RL_E_AUTH
+
+static const struct mistake mistakes[] = {
+    {"no password", P | C, P, REFUSED, .words = {"login: NOAUTH", "add user:password@"}},
+    {"only the Sentinels' password", S, S, REFUSED, .query = GOOD_SENTINELS, .words = {"login: NOAUTH", "add user:password@"}},
+    {"no password at all", S, 0, REFUSED, .words = {"login: NOAUTH", "sentinel_password"}},
+    {"only the data servers' password", S, S, REFUSED, .login = ":" PASSWORD "@", .words = {"login: NOAUTH", "sentinel_password"}},
+    {"wrong password", P | C, 0, REFUSED, .login = ":mistaken@", .words = {"login: WRONGPASS", "check the user and the password"}},
+    {"wrong password of the primary", S, 0, REFUSED, .login = ":mistaken@", .query = GOOD_SENTINELS,
+     .words = {"login: WRONGPASS", "check the user and the password"}},
+    {"wrong password of the Sentinels", S, 0, REFUSED, .login = ":" PASSWORD "@", .query = "?sentinel_password=mistaken",
+     .words = {"login: WRONGPASS", "sentinel_password"}},
+    {"needless password", ALL, 0, .login = ":" PASSWORD "@", .status = RL_E_AUTH, .words = {"login: ERR AUTH", "remove it"}},
+    {"needless password of the Sentinels", S, 0, .query = GOOD_SENTINELS, .status = RL_E_AUTH,
+     .words = {"login: ERR AUTH", "sentinel_password"}},
+    {"closed port", ALL, P | C, .target = CLOSED_PORT, .words = {"connect: Connection refused", "check the address"}},
+    {"silent port", ALL, 0, .target = SILENT_PORT, .words = {"connect: timed out", "node_timeout_ms"}},
+    {"unknown name", ALL, S, .target = UNKNOWN_NAME, .words = {"resolve: ", "db.none.test", "check the host name"}},
+    {"slow name", ALL, P, .target = SLOW_NAME, .words = {"resolve: timed out", "db.stall.test", "DNS is slower"}},
+    {"closed announced port", S | C, S, .announced = CLOSED, .words = {"connect: Connection refused", "an announced address"}},
+    {"silent announced port", S | C, C, .announced = SILENT, .words = {"connect: timed out", "an announced address"}},
+    {"wrong service", S, S, .service = "/other", .words = {"command: ERR No such master", "SENTINEL MASTERS"}},
+    {"data server as a Sentinel", S, 0, .target = DATA_SERVER, .words = {"command: ERR unknown command", "no Sentinel"}},
+    {"data server as a cluster", C, 0, .target = DATA_SERVER, .words = {"cluster support disabled", "use redis://"}},
+    {"Sentinel as a cluster", C, 0, .target = A_SENTINEL, .words = {"command: ERR unknown command", "redis+sentinel://"}},
+    {"Sentinel as a data server", P, 0, .target = A_SENTINEL, .words = {"login: this is a Sentinel's port", "redis+sentinel://"}},
+    {"denied SET", ALL, P, LIMITED, .denied = "-set", .words = {"command: ", "ACL"}},
+    {"denied keys", ALL, 0, LIMITED, .denied = "resetkeys", .words = {"command: NOPERM", "~"}},
+    {"denied TIME", S | C, 0, LIMITED, .denied = "-time", .words = {"command: NOPERM", "'time'", "ACL"}},
+    {"denied INFO", C, C, LIMITED, .denied = "-info", .words = {"command: NOPERM", "'info'", "a Cluster URL needs INFO"}},
+    {"denied poll", C, 0, LIMITED, .denied = "-cluster", .words = {"discovery: ", "command: NOPERM", "'cluster"}},
+#if TS_TLS
+    {"TLS on the server only", ALL, 0, .setup = ENCRYPTED, .words = {"TLS", "rediss"}},
+    {"TLS in the URL only", ALL, 0, .tls = true, .words = {"TLS: ", "is this a TLS port?", "rediss"}},
+    {"TLS on the primary only", S, 0, .announced = OTHER_TLS, .words = {"login: ", "sentinel_tls"}},
+    {"TLS on the Sentinels only", S, 0, .setup = ENCRYPTED, .tls = true, .announced = OTHER_TLS,
+     .words = {"TLS: ", "sentinel_tls"}},
+    {"unknown CA", ALL, 0, .setup = ENCRYPTED, .tls = true, .without_ca = true, .words = {"TLS: ", "certificate", "ca_file"}},
+#endif
+};
+
+static bool whole_table;
+static ts_deployment *sentinels[SETUPS], *clusters[SETUPS];
+static char ca[128];
+static int closed_port;
+static ts_void *silent;
+
+/* ---- Making a mistake ------------------------------------------------------------------------ */
+
+/* A plain URL leads to the primary of the Sentinels. */
+static ts_deployment *deployment_of(const struct mistake *m, enum kind kind)
+{
+    return (kind == CLUSTER && m->target == SERVERS ? clusters : sentinels)[m->setup];
+}
+
+static int announced_port(const struct mistake *m, const ts_deployment *d)
+{
+    if (m->announced == OTHER_TLS)
+        return sentinels[m->setup == OPEN ? ENCRYPTED : OPEN]->members[0].port;
+    return m->announced == CLOSED ? closed_port : m->announced == SILENT ? ts_void_port(silent) : d->members[0].port;
+}
+
+/* Returns the port of the URL's only host. */
+static int port_of(const struct mistake *m, enum kind kind)
+{
+    const ts_deployment *d = deployment_of(m, kind);
+
+    if (m->target == CLOSED_PORT || m->target == SILENT_PORT)
+        return m->target == CLOSED_PORT ? closed_port : ts_void_port(silent);
+    if (m->target == A_SENTINEL || (kind == SENTINEL && m->target != DATA_SERVER))
+        return ts_member_of(d, ts_sentinel_at(d, 0))->port;
+    return d->members[0].port;
+}
+
+static void write_url(const struct mistake *m, enum kind kind, char *url, size_t size)
+{
+    static const char *const schemes[] = {"", "+sentinel", "+cluster"};
+    const char *host = m->target == UNKNOWN_NAME ? "db.none.test" : m->target == SLOW_NAME ? "db.stall.test" : "127.0.0.1";
+    const char *service = m->service ? m->service : m->announced ? "/elsewhere" : "/" TS_SERVICE;
+    bool with_ca = m->tls && !m->without_ca;
+
+    snprintf(url, size, "redis%s%s://%s%s:%d%s%s%s%s", m->tls ? "s" : "", schemes[kind], m->login ? m->login : "", host,
+             port_of(m, kind), kind == SENTINEL ? service : "", m->query ? m->query : "", with_ca ? "?ssl_ca_certs=" : "",
+             with_ca ? ca : "");
+}
+
+static void configure(const struct mistake *m, enum kind kind, bool undo)
+{
+    ts_deployment *d = deployment_of(m, kind);
+    ts_server *primary = d->members[0].server;
+
+    if (m->denied && !undo)
+        ts_command(primary, "ACL SETUSER limited reset on >%s ~* allchannels +@all %s", PASSWORD, m->denied);
+    if (m->announced && kind == CLUSTER)
+        ts_command(primary, "CONFIG SET cluster-announce-port %d", undo ? d->members[0].port : announced_port(m, d));
+    else if (m->announced && undo)
+        ts_command(ts_sentinel_at(d, 0), "SENTINEL REMOVE elsewhere");
+    else if (m->announced)
+        ts_command(ts_sentinel_at(d, 0), "SENTINEL MONITOR elsewhere 127.0.0.1 %d 1", announced_port(m, d));
+}
+
+/* ---- What is said about it ------------------------------------------------------------------- */
+
+static void check_message(const struct mistake *m, enum kind kind, const char *url, const char *who, const char *message)
+{
+    char port[16];
+
+    if (getenv("RL_TEST_SHOW")) /* NOLINT(concurrency-mt-unsafe): No other thread changes the environment. */
+        printf("%s, %s: %s\n", m->name, who, message);
+    for (size_t i = 0; i < COUNT(m->words) && m->words[i]; i++)
+        ts_check(strstr(message, m->words[i]), "%s (%s): no \"%s\" from %s: %s", m->name, url, m->words[i], who, message);
+    snprintf(port, sizeof port, ":%d", m->announced ? announced_port(m, deployment_of(m, kind)) : port_of(m, kind));
+    ts_check(strstr(message, port), "%s (%s): %s does not name the server %s: %s", m->name, url, who, port, message);
+    ts_check(!strstr(message, PASSWORD) && !strstr(message, SENTINEL_PASSWORD) && !strstr(message, "mistaken") &&
+                 !strstr(message, "see the report"),
+             "%s: %s says: %s", m->name, who, message);
+}
+
+/* A mistake that shows as a timeout costs one for each call. The others get time enough for a busy machine. */
+static int64_t node_timeout_ms(const struct mistake *m)
+{
+    bool silent_tls = m->tls && (m->setup == OPEN || m->announced);
+    bool waits = m->target == SILENT_PORT || m->target == SLOW_NAME || m->announced || silent_tls;
+
+    return (waits ? 700 : 1500) * (int64_t)ts_slowness();
+}
+
+static void check_library(const struct mistake *m, enum kind kind, const char *url)
+{
+    rl_options options;
+    rl_client *client;
+    rl_lock *lock;
+
+    rl_options_init(&options);
+    options.node_timeout_ms = node_timeout_ms(m);
+    stall_begin();
+    ts_equal(rl_client_new(url, &options, &client, NULL), RL_OK);
+    int status = rl_acquire(client, "job", 60000, 0, &lock);
+    ts_check(status == (m->status ? m->status : RL_E_NO_QUORUM), "%s (%s): %d: %s", m->name, url, status, rl_last_error());
+    check_message(m, kind, url, "rl_acquire", rl_last_error());
+    ts_equal(rl_acquire(client, "job", 0, 0, &lock), RL_E_INVALID); /* This replaces the message. */
+    ts_check(rl_client_check(client, NULL) < 0, "%s (%s): the check has passed", m->name, url);
+    check_message(m, kind, url, "rl_client_check", rl_last_error());
+    rl_client_free(client);
+    stall_end();
+}
+
+static void check_tool(const struct mistake *m, enum kind kind, const char *url)
+{
+    const char *preload = m->target == UNKNOWN_NAME || m->target == SLOW_NAME ? "LD_PRELOAD=" RESOLVER : "LD_PRELOAD=";
+    char timeout[32], urls[600];
+
+    snprintf(urls, sizeof urls, "REDLATCH_URLS=%s", url);
+    snprintf(timeout, sizeof timeout, "--node-timeout=%dms", (int)node_timeout_ms(m));
+#define TOOL_WITH_RESOLVER "env", urls, preload, "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0", TOOL
+    output_of((const char *[]){TOOL_WITH_RESOLVER, "run", "-n", "-t", "600s", timeout, "job", "--", "true", NULL});
+    ts_check(output_end == (m->status == RL_E_AUTH ? 77 : 69), "%s (%s): exit %d: %s", m->name, url, output_end, output);
+    check_message(m, kind, url, "run", output);
+    output_of((const char *[]){TOOL_WITH_RESOLVER, "doctor", "--samples=1", timeout, NULL});
+    check_message(m, kind, url, "doctor", output);
+}
+
+static void check_kind(enum kind kind)
+{
+    char url[512];
+
+    for (const struct mistake *m = mistakes; m < mistakes + COUNT(mistakes); m++) {
+        if (!((whole_table ? m->kinds : m->sampled) & 1U << kind))
+            continue;
+        write_url(m, kind, url, sizeof url);
+        configure(m, kind, false);
+        check_library(m, kind, url);
+        check_tool(m, kind, url);
+        configure(m, kind, true);
+    }
+}
+
+/* Each case has servers of its own, so that the cases can run side by side. */
+static void start_servers(enum kind kind)
+{
+    static char dir[64], cert[128], key[128];
+    ts_deployment_options options[SETUPS] = {
+        [SECURED] = {.password = PASSWORD, .sentinel_password = kind == CLUSTER ? NULL : SENTINEL_PASSWORD},
+        [ENCRYPTED] = {.tls_cert = cert, .tls_key = key, .tls_ca = ca}};
+
+    ts_make_dir(dir, sizeof dir);
+    snprintf(ca, sizeof ca, "%s/ca.crt", dir);
+    snprintf(cert, sizeof cert, "%s/server.crt", dir);
+    snprintf(key, sizeof key, "%s/server.key", dir);
+#if TS_TLS
+    make_cert(dir, "ca", NULL, "ca", NULL, 2);
+    make_cert(dir, "server", "ca", "server", "IP:127.0.0.1", 2);
+#endif
+    for (int setup = 0; setup < (whole_table && TS_TLS ? SETUPS : ENCRYPTED); setup++) {
+        options[setup].shards = options[setup].sentinels = 1;
+        sentinels[setup] = kind != CLUSTER || setup == OPEN ? ts_sentinel_start(&options[setup]) : NULL;
+        clusters[setup] = kind == CLUSTER && (whole_table || setup == OPEN) ? ts_cluster_start(&options[setup]) : NULL;
+    }
+}
+
+static void mistakes_are_named(enum kind kind)
+{
+    int guard;
+
+    ts_time_limit(400);
+    closed_port = ts_port_reserve(&guard);
+    silent = ts_void_start();
+    start_servers(kind);
+    check_kind(kind);
+    for (int setup = 0; setup < SETUPS; setup++) {
+        ts_deployment_stop(sentinels[setup]);
+        ts_deployment_stop(clusters[setup]);
+        sentinels[setup] = clusters[setup] = NULL;
+    }
+    ts_void_stop(silent);
+    ts_port_release(guard);
+}
+
+static void mistakes_with_a_plain_url(void **state)
+{
+    (void)state;
+    mistakes_are_named(PLAIN);
+}
+
+static void mistakes_with_a_sentinel_url(void **state)
+{
+    (void)state;
+    mistakes_are_named(SENTINEL);
+}
+
+static void mistakes_with_a_cluster_url(void **state)
+{
+    (void)state;
+    mistakes_are_named(CLUSTER);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        ts_test(mistakes_with_a_plain_url),
+        ts_test(mistakes_with_a_sentinel_url),
+        ts_test(mistakes_with_a_cluster_url),
+    };
+
+    whole_table = argc > 1 && strcmp(argv[1], "--all") == 0;
+    ts_need_server();
+    return ts_run_spread((int)COUNT(tests), "causes", tests, COUNT(tests), NULL, NULL);
+}
