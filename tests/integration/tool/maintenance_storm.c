@@ -13,7 +13,7 @@
 
 enum { CLIENTS = 3, NAMES = 24, TTL_MS = 4000 };
 
-static const char *const saving[] = {"--save", "3600 1", NULL};
+static const char *const saving[] = {"--save", "3600", "1", NULL};
 static long seconds = 40;
 static unsigned seed;
 

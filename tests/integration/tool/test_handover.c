@@ -9,7 +9,7 @@
 #include "../tls/certs.h"
 #endif
 
-static const char *const saving[] = {"--save", "3600 1", NULL};
+static const char *const saving[] = {"--save", "3600", "1", NULL};
 
 static ts_deployment *d;
 static ts_server *primary, *replica, *third; /* These are the servers of the shard that has SLOT. */
@@ -642,6 +642,13 @@ static void sentinel_grace_period_starts_once(void **state)
     start_again(primary);
     ts_equal(post_start(primary), 1); /* The epoch comes from the old canary. */
     expect_one_grace_period(CANARY);
+    ts_command(primary, "FLUSHALL");
+    ts_command(primary, "SAVE");
+    ts_server_kill(primary);
+    start_again(primary);
+    ts_equal(post_start(primary), 1); /* Only the Sentinels know the epoch, and the drop-in's optional line asks them. */
+    ts_between(run_tool("doctor", "--quiet", "--samples", "1"), 0, 1);
+    expect_one_grace_period(CANARY);
 }
 
 static void cluster_restarts_empty(void **state)
@@ -679,7 +686,7 @@ static void cluster_node_fails_over_when_it_stops(void **state)
     (void)state;
     if (!is_valkey_9())
         return;
-    cluster(.replicas = 1, .args = (const char *[]){"--save", "3600 1", "--shutdown-on-sigterm", "failover", NULL});
+    cluster(.replicas = 1, .args = (const char *[]){"--save", "3600", "1", "--shutdown-on-sigterm", "failover", NULL});
     ts_equal(pre_stop(primary), 0);
     ts_server_term(primary);
     ts_await_new_primary(d, primary, SLOT);

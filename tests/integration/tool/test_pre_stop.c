@@ -2,7 +2,7 @@
 /* test_pre_stop.c - pre-stop and post-start on a single server, run by the lines of the systemd drop-in (M1, M3, M4). */
 #include "maintenance.h"
 
-#define SAVING "--save", "3600 1"
+#define SAVING "--save", "3600", "1"
 #define used_server(...) used_server_with((const char *[]){__VA_ARGS__, NULL})
 
 static ts_server *used_server_with(const char *const *args)
@@ -47,6 +47,28 @@ static void a_restart_with_an_append_only_file_resumes(void **state)
 {
     (void)state;
     restart_and_resume(used_server("--appendonly", "yes"));
+}
+
+/* The file has the lock's first expiry, which has passed when it is replayed. */
+static void an_extension_in_the_append_only_file_counts(void **state)
+{
+    ts_server *own = used_server("--appendonly", "yes");
+    (void)state;
+
+    ts_command(own, "EVAL %s 1 rl:extended",
+               "redis.call('SET', KEYS[1], 'token', 'PX', 50) redis.call('PEXPIRE', KEYS[1], 3600000)");
+    ts_sleep_ms(60);
+    ts_equal(restart_cleanly(own), 0);
+    expect_refusal("extended");
+}
+
+static void the_server_still_saves_as_it_is_configured(void **state)
+{
+    (void)state;
+    if (strtol(ts_info(server, "redis_version"), NULL, 10) < 7) /* It lacks this setting. */
+        return;
+    ts_equal(restart_cleanly(used_server("--shutdown-on-sigterm", "save")), 0);
+    expect_no_grace_period();
 }
 
 static void a_client_that_came_first_resumes(void **state)
@@ -326,6 +348,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ts_test(a_restart_with_a_snapshot_resumes),
         ts_test(a_restart_with_an_append_only_file_resumes),
+        ts_test(an_extension_in_the_append_only_file_counts),
+        ts_test(the_server_still_saves_as_it_is_configured),
         ts_test(a_client_that_came_first_resumes),
         ts_test(writes_wait_after_the_marker),
         ts_test(an_older_snapshot_is_no_proof),
