@@ -35,6 +35,7 @@ enum rli_kind {             /* what is asked of a node */
                 RLI_VOUCH,     /* you have forgotten nothing that matters */
                 RLI_FIND,      /* what locks are there? */
                 RLI_SHORTEN,   /* let the lock expire sooner, if it is still ours there */
+                RLI_EDGES,     /* write or read what deadlock detection needs */
                 RLI_PTTL       /* does this key expire? */
 };
 enum { RLI_KINDS = RLI_PTTL + 1 };

@@ -214,6 +214,7 @@ static int outcome_of(enum rli_kind kind, const struct rli_reply *reply)
         return reply->type == RLI_ERROR ? RL_NODE_ERROR : read_inspection(reply).outcome;
     case RLI_LEADER:
     case RLI_FIND:
+    case RLI_EDGES:
         return reply->type == RLI_BULK ? RL_NODE_YES : RL_NODE_ERROR;
     case RLI_PTTL:
         return reply->type != RLI_INTEGER ? RL_NODE_ERROR : reply->integer > 0 ? RL_NODE_YES : RL_NODE_ABSENT;
@@ -248,7 +249,7 @@ struct rli_answer rli_answer_from_reply(enum rli_kind kind, const struct rli_rep
         read_holder(reply, &answer);
     if (answer.outcome == RL_NODE_YES && rli_kind_is(kind, RLI_HAS_FENCE))
         answer.fence = reply->integer;
-    if (answer.outcome == RL_NODE_YES && (kind == RLI_LEADER || kind == RLI_FIND)) {
+    if (answer.outcome == RL_NODE_YES && (kind == RLI_LEADER || kind == RLI_FIND || kind == RLI_EDGES)) {
         answer.leader = reply->text;
         answer.leader_len = reply->text_len;
     }
