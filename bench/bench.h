@@ -42,6 +42,7 @@ void scenario_tls(struct bench *bench);
 void scenario_memory(struct bench *bench);
 void scenario_renew(struct bench *bench);
 void scenario_growth(struct bench *bench);
+void scenario_overload(struct bench *bench);
 void scenario_trust(struct bench *bench);
 
 /* The part of the scenario "trust" that counts, on one server. */

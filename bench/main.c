@@ -35,6 +35,7 @@ static const struct scenario scenarios[] = {
 #ifdef BENCH_EVENT
     {"memory", scenario_memory, "heap of a held lock"},
     {"renew", scenario_renew, "many held locks that are renewed on one loop, in batches and one by one"},
+    {"overload", scenario_overload, "bursts and steady overload, also on servers that are slowed tenfold"},
     {"growth", scenario_growth, "an operation among 1,000 to 100,000 others that are held, owed, or wait"},
 #endif
 };

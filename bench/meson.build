@@ -36,7 +36,7 @@ bench_sources += script_table
 bench_deps = [redlatch_dep, hiredis_dep, threads_dep, dependency('cmocka', include_type: 'system')]
 bench_args = private_headers
 if event_dep.found()
-  bench_sources += files('growth.c', 'loop.c', 'memory.c', 'renew.c')
+  bench_sources += files('growth.c', 'loop.c', 'memory.c', 'overload.c', 'renew.c')
   subdir('peers')
   bench_deps += [redlatch_event_dep, event_dep]
   bench_args += '-DBENCH_EVENT'

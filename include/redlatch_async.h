@@ -82,6 +82,8 @@ RL_API void rl_async_free(rl_async *async);
 /* Takes a lock: the algorithm, request, results and time limits of rl_acquire_with, without blocking. request and what it points
  * to are copied. *ret_op (ret_op may be NULL) can be cancelled until its callback is called. request->owner may be any number but
  * RL_OWNER_THREAD; the owner's next request may begin in the callback. A re-entry, too, gets its result in the callback.
+ * Requests that the servers cannot answer in time wait in the client, in order, within their time limits. Beyond RL_MAX_PENDING the
+ * call returns RL_E_NO_MEMORY, and rl_last_error says so.
  *
  * Returns RL_OK (the callback will come), RL_E_INVALID, RL_E_UNSUPPORTED, RL_E_NO_MEMORY, RL_E_CLOSED (the client is being freed),
  * RL_E_FORKED. The callback's status is one of rl_acquire_with's or RL_CANCELED. Since 0.1. */

@@ -351,9 +351,10 @@ function operations.renew()
   return elsewhere and redis.error_reply(elsewhere) or answers
 end
 
--- Raises the counter to our fencing token if our line is still there: 1. Otherwise 0.
+-- Raises the counter to our fencing token if our line is still there: 1. Otherwise 2 if another is in its way, or 0.
 function operations.confirm(token, fence, px)
-  if not find(load_list(KEYS[1]), token) then return 0 end
+  local list = load_list(KEYS[1])
+  if not find(list, token) then return rival(list, mode_of(token)) and 2 or 0 end
   return raise_counters(counter, 1, tonumber(fence), px) or 1
 end
 

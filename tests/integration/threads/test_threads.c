@@ -845,7 +845,8 @@ static void sums_are_exact(void **state)
     ts_equal(v.releases[RL_RESULT_OK], atomic_load(&ended[RL_OK]));
     ts_equal(times(&v.hold), atomic_load(&ended[RL_OK]));
     ts_equal(v.held + v.waiting, 0);
-    ts_check(v.attempts >= (uint64_t)atomic_load(&tries), "%d attempts", (int)v.attempts);
+    /* A call whose wait ends in line behind another thread has made no attempt. */
+    ts_check(v.attempts + v.acquires[RL_RESULT_TIMEOUT] >= (uint64_t)atomic_load(&tries), "%d attempts", (int)v.attempts);
     rl_stats_free(stats);
     rl_client_free(team.client);
 }
