@@ -13,6 +13,7 @@ struct run {
     int fail_at;
     bool fail_on;
     bool sharing; /* read locks and permits instead of the exclusive lock */
+    bool nesting; /* an owner instead */
 };
 
 static const char *urls_of(const struct run *run)
@@ -109,6 +110,39 @@ static void share(const struct run *run, struct session *session)
     }
 }
 
+static void ignore_event(rl_lock *lock, const rl_event *event, void *event_data)
+{
+    (void)lock, (void)event, (void)event_data;
+}
+
+/* An owner takes a lock, re-enters it with an on_event, and takes another one, for which it would wait. */
+static void nest(const struct run *run, struct session *session)
+{
+    static const char *const names[] = {"job", "job", "sub"};
+    rl_lock *locks[3];
+    int held = 0;
+    rl_request request;
+
+    rl_request_init(&request);
+    request.name_len = 3;
+    request.ttl_ms = LONG;
+    request.owner = 1;
+    request.fail_fast = 1;
+    for (int i = 0; i < 3; i++) {
+        request.name = names[i];
+        request.on_event = i == 1 ? ignore_event : NULL;
+        request.wait_ms = i == 2 ? LONG : 0;
+        int rc = session_acquire_with(session, &request, &locks[held]);
+        check_right(run, "acquire", rc);
+        ts_check((locks[held] != NULL) == (rc == RL_OK), "a handle with %s", rl_strstatus(rc));
+        held += rc == RL_OK;
+    }
+    for (int i = 0; i < held; i++) {
+        int rc = session_release(session, locks[i]);
+        check_right(run, "release", rc);
+    }
+}
+
 /* With memory again, everything works as before. */
 static void use_again(const struct run *run, struct session *session)
 {
@@ -133,8 +167,8 @@ static bool run_once(const struct run *run)
     check_right(run, "new", rc);
     ts_check(rc != RL_E_NO_QUORUM, "new: %s", rl_strstatus(rc));
     if (rc == RL_OK)
-        (run->sharing ? share : use)(run, &session);
-    if (rc == RL_OK && run->event && !run->sharing)
+        (run->nesting ? nest : run->sharing ? share : use)(run, &session);
+    if (rc == RL_OK && run->event && !run->sharing && !run->nesting)
         release_during_extension(run, &session);
     bool failed = heap.failures > 0;
     heap.fail_at = 0;
@@ -203,12 +237,19 @@ static void readers_and_permits(void **state)
     sweep_run((struct run){.event = true, .nodes = 3, .sharing = true});
 }
 
+static void owners(void **state)
+{
+    (void)state;
+    sweep_run((struct run){.nodes = 1, .nesting = true});
+    sweep_run((struct run){.event = true, .nodes = 1, .nesting = true});
+}
+
 int main(void)
 {
     heap_watch_libevent();
     const struct CMUnitTest tests[] = {
         REAL_TEST(blocking_one_fails), REAL_TEST(blocking_all_fail),   REAL_TEST(event_one_fails),
-        REAL_TEST(event_all_fail),     REAL_TEST(readers_and_permits),
+        REAL_TEST(event_all_fail),     REAL_TEST(readers_and_permits), REAL_TEST(owners),
     };
     return REAL_RUN("sweeps-memory", tests);
 }

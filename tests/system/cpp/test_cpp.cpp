@@ -376,6 +376,20 @@ static void permits_are_numbered(void **)
     ts_equal(c.acquire_permit("no pool", RL_MAX_PERMITS + 1, 30s).status(), RL_E_INVALID);
 }
 
+static void an_owner_reenters_its_lock(void **)
+{
+    Client c = client();
+    const redlatch::Request request("nested", 30s, 0s, redlatch::thread_owner);
+    auto outer = c.acquire(request);
+    {
+        auto inner = c.acquire(request);
+        ts_check(outer && inner && inner->token() == outer->token(), "%s", redlatch::last_error());
+    }
+    ts_equal(c.acquire("nested", 30s).status(), RL_BUSY);
+    ts_equal(outer->release().status(), RL_OK);
+    ts_equal(c.acquire("nested", 30s).status(), RL_OK);
+}
+
 static CMUnitTest test(const char *name, CMUnitTestFunction fn)
 {
     return {name, fn, ts_setup_named, ts_teardown, const_cast<char *>(name)};
@@ -401,6 +415,7 @@ int main()
         CPP_TEST(several_locks_at_once),
         CPP_TEST(readers_exclude_only_the_writer),
         CPP_TEST(permits_are_numbered),
+        CPP_TEST(an_owner_reenters_its_lock),
         CPP_TEST(an_election_runs_the_work),
         CPP_TEST(an_election_tells_its_events),
     };
