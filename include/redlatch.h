@@ -649,6 +649,9 @@ RL_API RL_CHECK int rl_fenced_set(rl_client *store, const void *key, size_t key_
  * make another blocking call fail that takes a report. As with errno, read it right after the failure: success does not
  * clear it, and other failing calls may change it. At most 1023 bytes; a longer line ends in "...".
  *
+ * Since 0.4 it says why a lock was lost: after RL_LOST from those calls and from rl_lock_wait_lost, during the callback of
+ * RL_EVENT_LOST, and with an RL_ELECTION_STOP whose reason is RL_STOP_NOT_RENEWED.
+ *
  * Returns a string that belongs to the calling thread; "" before its first failure. Never NULL. Since 0.3. */
 RL_API const char *rl_last_error(void);
 

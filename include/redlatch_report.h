@@ -116,6 +116,15 @@ RL_API int64_t rl_report_free_in_ms(const rl_report *report);
  * Since 0.2. */
 RL_API int rl_report_format(const rl_report *report, char *buffer, size_t size);
 
+/* Tells why renewal has failed last, for any of the client's locks or elections, if that was less than that lock's ttl ago. Use it
+ * after RL_EVENT_JEOPARDY, or when you stop work before the lease ends. After a loss, rl_last_error has the same cause. No I/O.
+ *
+ * report: (may be NULL) receives what each node answered to that try.
+ *
+ * Returns RL_OK: no renewal has failed, and the report is empty; RL_E_NO_QUORUM: an outage, which a longer ttl might outlast;
+ * RL_E_AUTH: a node refused the credentials or a command; RL_E_INVALID (NULL client); RL_E_FORKED. Thread-safe. Since 0.4. */
+RL_API int rl_client_renewal_failure(rl_client *client, rl_report *report);
+
 /* Asks every node whether locks will work there: connects, authenticates, and runs each command the library needs on a probe key
  * of its own (prefix + "redlatch-check:" + random). The key is deleted at the end, or expires after 4 * node_timeout_ms and two seconds.
  * Call it when your program starts: it finds, for example, a user who may SET but not EVALSHA, or two URLs that lead to one server,

@@ -85,8 +85,6 @@ struct rli_op *rli_prepare_leader_query(struct rli_client *client, const void *n
 RLI_COLD void rli_cause_results(const struct rli_client *client, const struct rli_result *results);
 /* Fills a report (not NULL) about `op` with each node's result. */
 void rli_fill_report(rl_report *report, const struct rli_op *op, const struct rli_result *results, rli_instant now);
-/* For an event that is being handed out: sets rl_last_error if it is RL_ELECTION_FAILED. */
-void rli_explain_event(const rl_election *election, const rl_election_event *event);
 
 /* A lock to be taken, and kept, as the request says; names: on all these, or NULL: on its own. NULL if out of memory. */
 rl_lock *rli_client_lock(struct rli_client *client, const rl_request *request, const struct rli_names *names);

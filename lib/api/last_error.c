@@ -36,13 +36,19 @@ void rli_cause_text(const char *text)
     snprintf(last.line, LINE_SIZE, "%s", text);
 }
 
-int rli_conclude_failure(int status)
+void rli_cause_prefix(const char *text)
 {
     char cause[LINE_SIZE];
 
     memcpy(cause, last.line, LINE_SIZE);
-    if (snprintf(last.line, LINE_SIZE, last.has_cause ? "%s: %s" : "%s", rl_strstatus(status), cause) >= LINE_SIZE)
+    if (snprintf(last.line, LINE_SIZE, last.has_cause ? "%s: %s" : "%s", text, cause) >= LINE_SIZE)
         memcpy(last.line + LINE_SIZE - sizeof "...", "...", sizeof "...");
+    last.has_cause = true;
+}
+
+int rli_conclude_failure(int status)
+{
+    rli_cause_prefix(rl_strstatus(status));
     last.has_cause = false;
     return status;
 }

@@ -13,6 +13,7 @@
 RLI_COLD void rli_cause_report(const rl_report *report); /* NULL: there was no memory for one */
 RLI_COLD void rli_cause_fault(int fault, size_t at);     /* at: the offset in the URLs, or SIZE_MAX */
 RLI_COLD void rli_cause_text(const char *text);
+RLI_COLD void rli_cause_prefix(const char *text); /* puts the text before the cause that is noted already, if any */
 RLI_COLD int rli_conclude_failure(int status);
 
 /* Returns the status. */

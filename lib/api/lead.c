@@ -2,6 +2,7 @@
 /* lead.c - the calls of an election that wait, on the blocking front. */
 #include "api/blocking.h"
 #include "api/last_error.h"
+#include "api/loss_cause.h"
 
 #include "api/office.h"
 
@@ -54,7 +55,7 @@ static int await(rl_election *election, rli_instant until, rl_election_event *re
         rli_election_wake(election);
         rli_elections_tick(election->elections, now);
         if (rli_election_take(election, ret, now)) {
-            rli_explain_event(election, ret);
+            rli_explain_event(rli_client_of(election->wanted), election, ret);
             return RL_OK;
         }
         if (is_over(election))

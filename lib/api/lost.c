@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* lost.c - how the holder of a lock learns that it is over, stops its renewal or frees its handle. For the blocking front there is a
  * descriptor, set to the end of the validity: it tells the truth whatever the threads of the library are doing. */
+#include "api/last_error.h"
+#include "api/loss_cause.h"
 #include "api/nested.h"
 #include "os/port.h"
 
@@ -68,6 +70,10 @@ static int watch(rl_lock *handle, rli_instant until)
 
     if (watches_lock && (watches_alias || handle == lock))
         rc = client->env.closed ? RL_E_CLOSED : wait_lost(handle, lock, until);
+    if (rc == RL_LOST) {
+        rli_cause_loss(lock);
+        (void)rli_conclude(rc);
+    }
     if (watches_alias)
         rli_lock_unwatch(handle);
     if (watches_lock)

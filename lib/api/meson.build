@@ -14,6 +14,7 @@ redlatch_sources += files(
   'json.c',
   'last_error.c',
   'lead.c',
+  'loss_cause.c',
   'lost.c',
   'maintenance.c',
   'metrics.c',

@@ -163,6 +163,12 @@ static void fail(struct rli_keep *keep, rl_lock *lock, rli_instant now)
     arm(keep, lock, now);
 }
 
+RLI_COLD static void fail_try(struct rli_keep *keep, rl_lock *lock, bool timed_out, rli_instant now)
+{
+    rli_renewal_failure_note(&keep->failure, keep->rounds->voters, lock, timed_out, now);
+    fail(keep, lock, now);
+}
+
 /* ---- What becomes of it --------------------------------------------------------------------------------------------------------- */
 
 static void is_over(struct rli_keep *keep, rl_lock *lock)
@@ -308,7 +314,7 @@ static void judge(struct rli_keep *keep, const struct rli_round *round, const st
     rl_lock *lock = slot->lock;
 
     if (lock->trying && lock->tries == slot->tries && rli_count(slot->yes | slot->topped | round->open) < keep->env->terms.quorum)
-        fail(keep, lock, now);
+        fail_try(keep, lock, false, now);
 }
 
 static void end(struct rli_round *round)
@@ -497,7 +503,7 @@ RLI_HOT void rli_keep_tick(struct rli_keep *keep, rli_instant now)
         if (is_alone(lock))
             i += keep->most - 1;
         if (lock->trying)
-            fail(keep, lock, now);
+            fail_try(keep, lock, true, now);
         else if (lock->renewing && !lock->capped && rli_lock_counts(lock))
             batches[lock->type] = renew(keep, batches[lock->type], lock, now);
         else
@@ -615,6 +621,8 @@ RLI_HOT void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint3
 
     prefetch(keep, round);
     round->open &= ~rli_bit(node);
+    if (rli_is_failure(answer->outcome) && !round->trial)
+        rli_renewal_failure_vote(&keep->failure, round, node, answer, now);
     if (answer->denied)
         part(round);
     if ((answer->cross_slot && round->count > 1) || (round->trial && values && values[round->count - 1] != 1))
@@ -647,6 +655,7 @@ void rli_keep_free(struct rli_keep *keep)
     for (size_t i = 0; i < keep->timers.count; i++)
         keep->timers.entries[i].timer->place = 0; /* handles may outlive it */
     rli_heap_free(&keep->timers);
+    rli_renewal_failure_free(&keep->failure);
     for (rl_lock *lock; (lock = keep->events);) {
         keep->events = lock->next_event;
         lock->queued = false;

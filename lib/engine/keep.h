@@ -9,6 +9,7 @@
 #ifndef RLI_KEEP_H
 #define RLI_KEEP_H
 
+#include "engine/renewal_failure.h"
 #include "engine/round.h"
 #include "os/hot.h"
 
@@ -24,6 +25,7 @@ struct rli_keep { /* of a client */
     uint32_t most;                    /* locks in a batch */
     uint32_t reconnected;             /* nodes with a new connection, where the keys are still to be looked for */
     rli_instant attend_until;         /* answers about locks that are kept are worth waiting for until then */
+    struct rli_renewal_failure failure;
 };
 
 void rli_keep_init(struct rli_keep *keep, struct rli_env *env, struct rli_rounds *rounds, uint32_t most);

@@ -9,6 +9,7 @@ redlatch_sources += files(
   'keep.c',
   'question.c',
   'queue.c',
+  'renewal_failure.c',
   'result.c',
   'round.c',
   'run.c',

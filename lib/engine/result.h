@@ -25,6 +25,11 @@ struct rli_result {
     uint32_t server; /* the serial of the node that was asked, if its voter has several; else 0 */
 };
 
+static inline bool rli_is_failure(int outcome)
+{
+    return outcome >= RL_NODE_ERROR && outcome <= RL_NODE_LATE;
+}
+
 /* Notes an answer, and keeps its words unless `node` is NULL: escaped, cut, and without the node's password (without memory for them
  * they are dropped). */
 void rli_result_set(struct rli_result *result, const struct rli_answer *answer, const struct rli_url *node);

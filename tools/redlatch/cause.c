@@ -88,6 +88,31 @@ void say_retrying(const char *name, int rc, const rl_report *report)
     explain(name, ", retrying", rc, report);
 }
 
+void say_why_lost(const char *name, rl_client *client, rl_lock *lock, int64_t ttl_ms)
+{
+    int reason = rl_lock_lost_reason(lock);
+    rl_report *report;
+
+    if (reason != RL_LOST_NOT && reason != RL_LOST_EXPIRED) {
+        say("%s: %s", name, rl_strreason(reason));
+        return;
+    }
+    if (rl_report_new(&report))
+        return;
+    int rc = rl_client_renewal_failure(client, report);
+
+    if (rc == RL_OK)
+        say("%s: no renewal has failed: %s", name,
+            lock ? "this process was paused" : "this process was paused, or the key was removed");
+    else
+        explain(name, ", so renewal failed", rc, report);
+    if (rc == RL_E_NO_QUORUM || (rc == RL_OK && lock))
+        say("%s: hint: a ttl above %lld s outlasts a longer %s; set max_ttl_ms to it in all clients%s", name,
+            (long long)ttl_ms / 1000, rc == RL_OK ? "pause" : "outage",
+            rc == RL_OK ? "" : ". For failovers, 'redlatch doctor' computes it");
+    rl_report_free(report);
+}
+
 int say_failure(const char *name, int rc, const rl_report *report)
 {
     explain(name, "", rc, report);

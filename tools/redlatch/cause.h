@@ -16,6 +16,9 @@ int say_failure(const char *name, int rc, const rl_report *report);
 /* The same for a failure that is being retried. */
 void say_retrying(const char *name, int rc, const rl_report *report);
 
+/* Prints why the lease could not be kept, and whether a longer ttl would have helped. For an election, lock is NULL. */
+void say_why_lost(const char *name, rl_client *client, rl_lock *lock, int64_t ttl_ms);
+
 /* Prints advice for the failures in the report, each kind once. */
 void say_advice(const char *name, const rl_report *report);
 

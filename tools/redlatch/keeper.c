@@ -4,6 +4,7 @@
 #include "lease.h"
 #include "run.h"
 
+#include "cause.h"
 #include "cgroup.h"
 #include "say.h"
 #include "servers.h"
@@ -201,7 +202,8 @@ static _Noreturn void finish(struct keeper *k, struct end_message end)
 
     send(k->run->keeper_socket, &end, sizeof end, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (!lease_end(k->run, &k->lease, keep_ms) && !k->late && k->child) {
-        say("%s: the lock was lost while the command ran", k->run->name);
+        say("%s: the lock was lost while the command ran%s%s", k->run->name, k->lease.lock ? ": " : "",
+            k->lease.lock ? rl_last_error() : "");
         end = lost(k, end, false);
         send(k->run->keeper_socket, &end, sizeof end, MSG_DONTWAIT | MSG_NOSIGNAL);
     }
@@ -279,6 +281,7 @@ static struct end_message result(const struct keeper *k)
     bool in_time = lease_remaining_ms(&k->lease) > 0;
     say("%s: the lock was lost; the command was stopped %s", k->run->name,
         in_time ? "in time" : "TOO LATE: another holder may have run at the same time");
+    say_why_lost(k->run->name, k->lease.client, k->lease.lock, k->run->options->ttl_ms);
     return lost(k, end, in_time);
 }
 

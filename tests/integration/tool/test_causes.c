@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_causes.c - the common mistakes of a set-up, with each kind of URL: rl_last_error, `run` and `doctor` must name the step,
- * the cause and the fix. With --all the whole table runs, and otherwise a sample. With RL_TEST_SHOW set, the messages are printed. */
+ * the cause and the fix. With --all the whole table runs, and otherwise a sample. With RL_TEST_SHOW set, the messages are printed.
+ * A lock or term that is lost must say why, too. */
 #include "tool.h"
 
 #include "../real/resolver.h"
@@ -9,6 +10,7 @@
 #include "net.h"
 
 #include "redlatch.h"
+#include "redlatch_election.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define PASSWORD "opensesame"
@@ -271,12 +273,141 @@ static void mistakes_with_a_cluster_url(void **state)
     mistakes_are_named(CLUSTER);
 }
 
+/* ---- Losses ---------------------------------------------------------------------------------- */
+
+#define contains(text, part) ts_check(strstr((text), (part)), "no \"%s\" in: %s", (part), (text))
+
+static void deny_scripts(ts_server *victim)
+{
+    ts_command(victim, "ACL SETUSER default -evalsha -eval");
+}
+
+static void take_over(ts_server *victim)
+{
+    ts_set_px(victim, "rl:job", "another", 0);
+}
+
+static const struct loss {
+    void (*cause)(ts_server *victim);
+    const char *words;
+    bool longer_ttl_helps;
+    int renewal;
+} losses[] = {
+    {ts_server_kill, "connect: Connection refused", true, RL_E_NO_QUORUM},
+    {ts_server_pause, "timed out", true, RL_E_NO_QUORUM},
+    {deny_scripts, "command: NOPERM", false, RL_E_AUTH},
+    {take_over, "another client holds the lock", false, RL_OK},
+};
+
+static void check_loss(const struct loss *loss, const char *message)
+{
+    if (getenv("RL_TEST_SHOW")) /* NOLINT(concurrency-mt-unsafe): No other thread changes the environment. */
+        printf("%s\n", message);
+    contains(message, loss->words);
+    ts_check(!strstr(message, "max_ttl_ms") == !loss->longer_ttl_helps, "the advice is wrong: %s", message);
+}
+
+static void keep_last_error(rl_lock *lock, const rl_event *event, void *ret_message)
+{
+    (void)lock;
+    if (event->kind == RL_EVENT_LOST)
+        *(char *_Atomic *)ret_message = strdup(rl_last_error());
+}
+
+static bool is_set(void *message)
+{
+    return *(char *_Atomic *)message != NULL;
+}
+
+/* The library and `run` hold a lock each, on two servers that fail at the same time. */
+static void a_lost_lock_says_why(void **state)
+{
+    (void)state;
+    for (const struct loss *loss = losses; loss < losses + COUNT(losses); loss++) {
+        ts_server *ours = ts_server_start(NULL), *tools = ts_server_start(NULL);
+        struct tool tool =
+            start("run", "-t", "4s", "--urls", ts_server_url(tools), "job", "--", "sh", "-c", "echo began; sleep 60");
+        char *_Atomic told = NULL;
+        rl_request request;
+        rl_client *client;
+        rl_lock *lock;
+
+        rl_request_init(&request);
+        request.name = "job";
+        request.name_len = strlen("job");
+        request.ttl_ms = 3000;
+        request.wait_ms = SOON;
+        request.renew = 1;
+        request.on_event = keep_last_error;
+        request.event_data = (void *)&told;
+        ts_equal(rl_client_new(ts_server_url(ours), NULL, &client, NULL), RL_OK);
+        await_text(&tool, "began");
+        ts_equal(rl_acquire_with(client, &request, NULL, &lock), RL_OK);
+        loss->cause(ours);
+        loss->cause(tools);
+        ts_equal(rl_lock_wait_lost(lock, SOON), RL_LOST);
+        check_loss(loss, rl_last_error());
+        if (loss->renewal)
+            ts_equal(rl_client_renewal_failure(client, NULL), loss->renewal);
+        ts_check(ts_eventually(SOON, is_set, (void *)&told), "no event has come");
+        check_loss(loss, told);
+        ts_equal(rl_extend(lock, 3000, NULL), RL_LOST);
+        check_loss(loss, rl_last_error());
+        await_text(&tool, loss->longer_ttl_helps ? "computes it" : loss->words);
+        check_loss(loss, tool.text);
+        ts_equal(end_of(&tool), 79);
+        free(told);
+        rl_lock_free(lock);
+        rl_client_free(client);
+        ts_server_stop(ours);
+        ts_server_stop(tools);
+    }
+}
+
+static void await_event(rl_election *election, int kind)
+{
+    rl_election_event event = {.size = sizeof event};
+
+    while (event.kind != kind)
+        ts_equal(rl_election_next(election, SOON, &event), RL_OK);
+}
+
+/* The Sentinels go on naming the dead primary, so the requests wait for a poll. The cause must still be the primary. */
+static void a_leader_that_must_stop_says_why(void **state)
+{
+    ts_deployment *d = ts_sentinel_start(&(ts_deployment_options){0});
+    struct tool tool = start("elect", "--once", "-t", "6s", "--urls", d->url, "tool", "--", "sh", "-c", "echo began; sleep 60");
+    rl_election_options options;
+    rl_election *election;
+    rl_client *client;
+    char primary[32];
+
+    (void)state;
+    rl_election_options_init(&options);
+    options.name = "library";
+    options.name_len = strlen(options.name);
+    options.lease_ms = 6000;
+    await_text(&tool, "began");
+    ts_equal(rl_client_new(d->url, NULL, &client, NULL), RL_OK);
+    ts_equal(rl_election_new(client, &options, &election), RL_OK);
+    await_event(election, RL_ELECTION_LEADING);
+    ts_server_kill(d->members[0].server);
+    await_event(election, RL_ELECTION_STOP);
+    snprintf(primary, sizeof primary, "at 127.0.0.1:%d", d->members[0].port);
+    check_loss(&losses[0], rl_last_error());
+    contains(rl_last_error(), primary);
+    await_text(&tool, "computes it");
+    check_loss(&losses[0], tool.text);
+    ts_equal(end_of(&tool), 79);
+    rl_election_free(election);
+    rl_client_free(client);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        ts_test(mistakes_with_a_plain_url),
-        ts_test(mistakes_with_a_sentinel_url),
-        ts_test(mistakes_with_a_cluster_url),
+        ts_test(mistakes_with_a_plain_url), ts_test(mistakes_with_a_sentinel_url),     ts_test(mistakes_with_a_cluster_url),
+        ts_test(a_lost_lock_says_why),      ts_test(a_leader_that_must_stop_says_why),
     };
 
     whole_table = argc > 1 && strcmp(argv[1], "--all") == 0;
