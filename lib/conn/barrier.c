@@ -4,6 +4,8 @@
  * `trust.granted` for its reply. canary.c judges that reply. */
 #include "conn/barrier.h"
 
+#include "conn/batch.h"
+
 static const rli_span clock_lasts = 250 * RLI_MS; /* as the reading that a script's is compared with */
 
 static bool ask(struct rli_node *node, enum rli_question question, struct rli_request *request, rli_instant now)
@@ -58,6 +60,7 @@ void rli_node_seal(struct rli_node *node, rli_instant now)
     struct rli_trusted *trust = &node->trust;
     bool retries;
 
+    rli_batch_end(node);
     if (!trust->unproved || node->state != RLI_NODE_READY)
         return;
     retries = rli_node_retries_canary(node, now);

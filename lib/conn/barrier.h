@@ -5,7 +5,7 @@
 
 #include "conn/canary.h"
 
-/* For the driver, before it sends: appends one canary check for all requests that need it. */
+/* For the driver, before it sends: merges what can be merged, and appends one canary check for all requests that need it. */
 void rli_node_seal(struct rli_node *node, rli_instant now);
 /* Checks the canary before an extension, so that a missing key can be told from a data loss. */
 void rli_node_ask_first(struct rli_node *node, rli_instant now);

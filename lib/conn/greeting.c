@@ -169,14 +169,15 @@ static void learn_memory(struct rli_sight *sight, uint8_t what, const struct rli
         sight->time = rli_canary_read_reply(reply->text, reply->text_len, &sight->canary);
 }
 
-/* "server:redis:version:7.2.5:...": CLIENT SETINFO came with 7.2. */
-static bool is_curious(const char *hello)
+/* The reply to HELLO reads "server:redis:version:7.2.5:...". */
+static void learn_version(struct rli_greeting *greeting, const char *hello)
 {
-    static const char field[] = ":version:";
-    const char *version = strstr(hello, field);
+    char name[8];
     int major = 0, minor = 0;
 
-    return version && sscanf(version + sizeof field - 1, "%d.%d", &major, &minor) == 2 && major * 100 + minor >= 702;
+    if (sscanf(hello, "server:%7[a-z]:version:%3d.%2d", name, &major, &minor) == 3 &&
+        (strcmp(name, "redis") == 0 || strcmp(name, "valkey") == 0))
+        greeting->version = major * 100 + minor;
 }
 
 /* A server that has INFO must not be taken for one without an id because of one stray reply: a rollback would go unnoticed. */
@@ -225,7 +226,8 @@ enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const stru
         bool obeyed = reply->type == RLI_ARRAY;
         greeting->hello = false;
         greeting->resp3 = obeyed && greeting->wants_resp3;
-        greeting->curious = obeyed && is_curious(reply->text);
+        if (obeyed)
+            learn_version(greeting, reply->text);
         greeting->cluster = obeyed && strstr(reply->text, ":mode:cluster");
     }
     if (what == GREET_INFO)

@@ -48,7 +48,7 @@ struct rli_greeting {
     bool wants_resp3; /* else HELLO asks for RESP2 */
     bool adopted;     /* a connect callback has made the connection */
     bool cluster;     /* HELLO says that the server is in cluster mode */
-    bool curious;     /* its server knows CLIENT SETINFO */
+    int version;      /* that HELLO gives for Redis or Valkey, as 100 * major + minor; else 0 */
 };
 
 void rli_greeting_plan(struct rli_greeting *greeting, const struct rli_url *url, const struct rli_env *env, bool hello);

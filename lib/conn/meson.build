@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 redlatch_sources += files(
   'barrier.c',
+  'batch.c',
   'canary.c',
   'channel.c',
   'connect.c',

@@ -3,6 +3,7 @@
  * belongs to it, and when it times out. node.h states the invariants. */
 #include "conn/node.h"
 
+#include "conn/batch.h"
 #include "proto/answer.h"
 
 #include <assert.h>
@@ -40,6 +41,9 @@ RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_requ
     if (request->extends && request->intent)
         rli_node_ask_first(node, now);
     node->sink->sent(request, now);
+    if (!bytes)
+        request->batch = (uint8_t)command.batch;
+    rli_batch_prepare(node, request);
     if (bytes ? !rli_node_write_bytes(node, bytes, size) : !rli_node_write(node, &command))
         return NO_MEMORY;
     request->sent = now;
@@ -48,6 +52,7 @@ RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_requ
     node->trust.unproved |= request->creates && request->life && !request->proves;
     request->state = RLI_REQUEST_OWED;
     rli_queue_push(&node->owed, request);
+    rli_batch_add(node, request);
     request->load = (uint16_t)rli_min(node->owed.weight, UINT16_MAX);
     node->conn.used = now;
     return WRITTEN;
@@ -79,6 +84,7 @@ static void send_kills(struct rli_node *node, rli_instant now)
 
 static void defer(struct rli_node *node, struct rli_request *request)
 {
+    rli_batch_end(node);
     request->state = RLI_REQUEST_WAITING;
     request->end = node->conn.written;
     rli_queue_push(&node->waiting, request);
@@ -319,6 +325,29 @@ static void measure(struct rli_node *node, const struct rli_request *request, rl
         rli_flow_adapt(&node->conn.flow, &node->env->terms, request->load, took, now);
 }
 
+/* Sends a request again by itself, which has had no effect. False: it is not wanted any more, or memory is short. */
+RLI_COLD static bool send_alone(struct rli_node *node, struct rli_request *request, rli_instant now)
+{
+    request->alone = true;
+    return (request->cleans || !request->abandoned) && rli_node_send(node, request, NULL, 0, now);
+}
+
+/* The sink may end the connection, which then takes care of the requests that are left. */
+static void answered_batch(struct rli_node *node, struct rli_request *request, const struct rli_reply *reply, rli_instant now)
+{
+    struct rli_reply replies[RLI_MAX_KEYS];
+    uint32_t count = request->batch_size;
+
+    rli_batch_split(node, request->batch, count, reply, replies);
+    for (uint32_t i = 0; request; i++) {
+        if (replies[i].type != RLI_ERROR || !send_alone(node, request, now))
+            node->sink->answered(request, &replies[i], now);
+        request = i + 1 < count ? rli_queue_pop(&node->owed) : NULL;
+        if (request && request->weight)
+            measure(node, request, now);
+    }
+}
+
 static void answered(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_request *request = rli_queue_pop(&node->owed);
@@ -335,7 +364,10 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
     if (reply->type == RLI_ERROR || node->loading_since != RLI_NEVER)
         rli_node_notice_misplaced(node, reply, now);
     node->conn.misplaced |= node->conn.hushed && rli_add(node->begun, node->hush) <= now;
-    node->sink->answered(request, reply, now);
+    if (request->batch_size)
+        answered_batch(node, request, reply, now);
+    else
+        node->sink->answered(request, reply, now);
     if (node->state == RLI_NODE_DRAINING && !node->owed.first) /* the server has come to all of it */
         rli_node_drained(node, now);
     rli_node_leave_misplaced(node, now);

@@ -70,11 +70,12 @@ RLI_COLD void rli_node_note_failure(struct rli_node *node, int outcome, int sys_
 
 /* ---- Authentication -------------------------------------------------------------------------- */
 
+/* CLIENT SETINFO came with Redis 7.2. */
 void rli_node_introduce(struct rli_node *node, rli_instant now)
 {
     struct rli_command command;
 
-    for (int i = 0; i < 2 && node->conn.greeting.curious && !node->unwanted; i++) {
+    for (int i = 0; i < 2 && node->conn.greeting.version >= 702 && !node->unwanted; i++) {
         rli_command_words(&command, "CLIENT", "SETINFO", i ? "LIB-VER" : "LIB-NAME", i ? RL_VERSION_STRING : "redlatch");
         if (rli_node_write(node, &command))
             rli_node_owed(node, &node->introductions[i], now);
@@ -167,7 +168,7 @@ static void release(struct rli_out *out)
     rli_free(out->bytes);
 }
 
-static bool reserve(struct rli_out *out, size_t size)
+bool rli_out_reserve(struct rli_out *out, size_t size)
 {
     if (out->from == out->to)
         out->from = out->to = 0;
@@ -196,7 +197,7 @@ static bool reserve(struct rli_out *out, size_t size)
 
 bool rli_out_append(struct rli_out *out, const char *bytes, size_t size)
 {
-    if (!reserve(out, size))
+    if (!rli_out_reserve(out, size))
         return false;
     memcpy(out->bytes + out->to, bytes, size);
     out->to += size;
@@ -207,11 +208,11 @@ bool rli_out_command(struct rli_out *out, const struct rli_command *command)
 {
     size_t size;
 
-    if (!reserve(out, 1))
+    if (!rli_out_reserve(out, 1))
         return false;
     size = rli_format(command, out->bytes + out->to, out->room - out->to);
     if (size > out->room - out->to) {
-        if (!reserve(out, size))
+        if (!rli_out_reserve(out, size))
             return false;
         rli_format(command, out->bytes + out->to, size);
     }

@@ -19,6 +19,7 @@ struct rli_out {
     size_t from, to, room; /* [from, to) is unsent */
 };
 
+bool rli_out_reserve(struct rli_out *out, size_t size); /* makes room for so many more bytes; false: out of memory */
 bool rli_out_append(struct rli_out *out, const char *bytes, size_t size); /* false: out of memory */
 bool rli_out_command(struct rli_out *out, const struct rli_command *command);
 void rli_out_clear(struct rli_out *out);
@@ -81,11 +82,20 @@ struct rli_link { /* the driver's part of a node (io/) */
     uint32_t keeper_watched;   /* the serial of the connection whose end wakes the resting keeper; 0 = none */
 };
 
+struct rli_batch { /* the last requests of the output, which can be merged (batch.h) */
+    enum rli_batch_kind kind;
+    uint32_t count;
+    struct rli_request *first;
+    uint64_t start, end; /* in the connection's stream */
+};
+
 struct rli_connection { /* zeroed when it ends */
     struct rli_codec *codec;
     struct rli_greeting greeting;
     struct rli_peer self;
     struct rli_flow flow;
+    struct rli_batch batch;
+    bool refuses_batches;     /* its server has found the keys of one in different slots */
     uint64_t written, gone;   /* bytes of its stream: appended, and taken by the socket */
     rli_instant heard;        /* last bytes in */
     rli_instant used;         /* last bytes in or out */
@@ -249,6 +259,12 @@ static inline struct rli_node *rli_pool_next_dirty(struct rli_pool *pool)
 static inline size_t rli_node_unsent(const struct rli_node *node)
 {
     return rli_out_unsent(&node->out);
+}
+
+/* Is the peer surely one server of Redis 6.2 or later, and no proxy? Both HELLO and CLIENT INFO must have shown that. */
+static inline bool rli_node_is_direct(const struct rli_node *node)
+{
+    return node->conn.greeting.version >= 602 && node->conn.self.id && !node->env->proxy;
 }
 
 void rli_node_want(struct rli_node *node, uint32_t what); /* a mask of enum rli_want */

@@ -529,6 +529,7 @@ bool rli_round_build(const struct rli_round *round, uint32_t node, bool whole_sc
     }
     subject.question = round->question;
     subject.insists = round->insists;
+    subject.direct = round->kind == RLI_GRANT && subject.nodes == 1 && rli_node_is_direct(route_of(round, 0));
     subject.canary = proves(round, node) ? round->rounds->env->canary : NULL;
     if ((slot->lock->queue && !is_plain(round, node)) || round->kind == RLI_TRY_QUEUE)
         name_queue(round, &subject, ret->queue);
@@ -636,8 +637,9 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         size = rli_format(&command, bytes, sizeof bytes);
     if (size > sizeof bytes)
         alike = 0;
-    const struct rli_request common = common_request(round, deadline);
+    struct rli_request common = common_request(round, deadline);
 
+    common.batch = (uint8_t)(size ? command.batch : RLI_BATCH_NONE);
     rli_voters_find_needed(rounds->voters, now);
     for (uint32_t i = 0; i < rounds->env->terms.nodes; i++) {
         if (!(mask & rli_bit(i)))

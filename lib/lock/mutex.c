@@ -14,9 +14,15 @@ static void set(struct rli_command *command, const struct rli_subject *subject, 
 
 static void grant(struct rli_command *command, const struct rli_subject *subject, rli_span ttl, bool whole)
 {
-    rli_arg_eval(command, RLI_SCRIPT_GRANT, whole, subject);
+    bool is_plain = subject->direct && !subject->legacy && !subject->place && !subject->insists && !subject->canary;
+
+    rli_arg_eval(command, is_plain ? RLI_SCRIPT_GRANT_EACH : RLI_SCRIPT_GRANT, whole, subject);
     rli_arg_number(command, ttl / RLI_MS);
     rli_arg_number(command, subject->probe ? ttl / RLI_MS : rli_counter_px(ttl));
+    if (is_plain) {
+        command->batch = RLI_BATCH_GRANT;
+        return;
+    }
     rli_arg_number(command, rli_counter_grain(subject));
     if (subject->place)
         rli_arg_place(command, subject);
@@ -71,6 +77,7 @@ void rli_mutex_build(struct rli_command *command, enum rli_kind kind, const stru
         break;
     case RLI_RELEASE:
         rli_arg_eval(command, RLI_SCRIPT_RELEASE, whole, subject);
+        command->batch = subject->queue ? RLI_BATCH_PASS : RLI_BATCH_RELEASE;
         break;
     case RLI_CONFIRM:
         rli_arg_eval(command, RLI_SCRIPT_CONFIRM, whole, subject);

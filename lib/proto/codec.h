@@ -43,5 +43,7 @@ bool rli_codec_partial(const struct rli_codec *codec);
 
 /* The size of the command in RESP; the command itself in `to`, if it fits into `room`. */
 size_t rli_format(const struct rli_command *command, char *to, size_t room);
+/* The inverse, for bytes that rli_format has written: `ret` borrows its words from them. Returns where the command ends. */
+const char *rli_parse(const char *bytes, struct rli_command *ret);
 
 #endif

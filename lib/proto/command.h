@@ -13,11 +13,20 @@
 enum { RLI_MAX_QUEUE_KEY = 672 }; /* the longest name that sidekey.h makes of a lock's key */
 enum { RLI_MAX_KEYS = 64, RLI_MAX_ARGS = 5 + 3 * RLI_MAX_KEYS, RLI_MAX_NUMBERS = 1 + RLI_MAX_KEYS };
 
+/* Adjacent commands of the same kind may become one script call (conn/batch.h). */
+enum rli_batch_kind {
+    RLI_BATCH_NONE,
+    RLI_BATCH_RELEASE, /* release.lua for one lock, without its queue */
+    RLI_BATCH_PASS,    /* the same with its queue */
+    RLI_BATCH_GRANT    /* grant_each.lua for one lock */
+};
+
 struct rli_command { /* borrows every string but its own digits */
     int argc;
     const char *argv[RLI_MAX_ARGS];
     size_t length[RLI_MAX_ARGS];
     int numbers;
+    enum rli_batch_kind batch;
     char digits[RLI_MAX_NUMBERS][24];
     char queue[RLI_MAX_QUEUE_KEY]; /* room for whoever names one: no lock keeps it */
 };
@@ -49,6 +58,7 @@ struct rli_subject {
     size_t key_len, token_len, counter_len;
     enum rli_fence mode;
     bool probe;     /* nobody will ask for its counter again */
+    bool direct;    /* RLI_GRANT: the client's only server can run grant_each.lua */
     uint32_t nodes; /* of the client: a single one needs no agreement */
     /* RLI_STORE: what to write; NULL = only show the token. RLI_PROCLAIM: the record. RLI_FIND: where to go on. */
     const char *value;
@@ -76,6 +86,7 @@ struct rli_subject {
 static inline void rli_command_begin(struct rli_command *command)
 {
     command->argc = command->numbers = 0;
+    command->batch = RLI_BATCH_NONE;
 }
 
 static inline void rli_arg(struct rli_command *command, const char *text, size_t length)

@@ -38,6 +38,7 @@ enum rli_script_id {
     RLI_SCRIPT_SHORTEN,
     RLI_SCRIPT_DESIGNATE, /* designation.h */
     RLI_SCRIPT_RAISE,
+    RLI_SCRIPT_GRANT_EACH,
     RLI_SCRIPT_SHARE,     /* read locks and permits */
     RLI_SCRIPT_MIGRATING, /* of rl_client_check */
     RLI_SCRIPT_RESTORE,   /* of planned maintenance */

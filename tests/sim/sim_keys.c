@@ -141,7 +141,9 @@ struct answer answer_text(int type, const char *words)
 
 static struct answer set(struct keys *keys, int argc, char **argv)
 {
-    bool nx = false;
+    static char former[MAX_VALUE];
+    const struct key *old = find(keys, argv[1]);
+    bool nx = false, get = strcmp(argv[argc - 1], "GET") == 0 && argc > 3;
     int64_t px = -1;
 
     for (int i = 3; i < argc; i++) {
@@ -150,12 +152,16 @@ static struct answer set(struct keys *keys, int argc, char **argv)
         else if (strcmp(argv[i], "PX") == 0 && i + 1 < argc)
             px = atoll(argv[++i]);
     }
-    if (nx && find(keys, argv[1]))
+    if (nx && old)
         return (struct answer){.type = NIL};
+    if (get && old)
+        snprintf(former, sizeof former, "%s", old->value);
     if (strlen(argv[2]) >= MAX_VALUE)
         violated("the value of %s grows to %zu bytes", argv[1], strlen(argv[2]));
     struct key *key = add_key(keys, argv[1], px);
     snprintf(key->value, sizeof key->value, "%s", argv[2]);
+    if (get)
+        return old ? answer_text(BULK, former) : (struct answer){.type = NIL};
     return answer_text(STATUS, "OK");
 }
 

@@ -568,6 +568,9 @@ static void note_answer(int conn, int script, int keys, int argc, char **argv)
     if (script == RLI_SCRIPT_GRANT ? lua_isnumber(lua, -1) || (lua_istable(lua, -1) && lua_objlen(lua, -1))
                                    : script == RLI_SCRIPT_FENCED_TOP_UP && lua_istable(lua, -1))
         say_of(conn, argv[5], false);
+    for (int i = 0; script == RLI_SCRIPT_GRANT_EACH && i < keys / 2; i++)
+        if (server_keeps(net_conn_server(conn), argv[3 + i], argv[3 + keys + 3 * i], world_now))
+            say_of(conn, argv[3 + keys + 3 * i], false);
     if (script == RLI_SCRIPT_WAIT)
         waits_note_place(net_conn_server(conn), strstr(argv[3 + keys], "\n0"));
     if ((script == RLI_SCRIPT_TAKE && lua_toboolean(lua, -1)) || (script == RLI_SCRIPT_WAIT && lua_tonumber(lua, -1) == 1))
@@ -580,13 +583,25 @@ static void note_answer(int conn, int script, int keys, int argc, char **argv)
         was_asked_to_release(conn, argv[i]);
 }
 
+/* Is it a merged call for several locks (S6.5, S8.9)? The names of one lock have the same token. */
+static bool is_batch(int script, int argc, char **argv)
+{
+    int first = 3 + atoi(argv[2]);
+
+    if (script == RLI_SCRIPT_GRANT_EACH)
+        return argc > first + 3;
+    return script == RLI_SCRIPT_RELEASE && argc > first + 1 && strcmp(argv[first], argv[argc - 1]) != 0;
+}
+
 static void run_script(struct server *server, int conn, int script, int argc, char **argv)
 {
     static const char cross_slot[] = "-CROSSSLOT Keys in request don't hash to the same slot\r\n";
     int keys = atoi(argv[2]);
     char bytes[256];
 
-    if (nature.clustered && script == RLI_SCRIPT_RENEW && keys > 1) {
+    if (is_batch(script, argc, argv) && !peers[conn].resp3)
+        violated("a batch goes to server %d, which has refused HELLO like a proxy", net_conn_server(conn));
+    if (nature.clustered && (is_batch(script, argc, argv) || (script == RLI_SCRIPT_RENEW && keys > 1))) {
         net_reply(conn, cross_slot, sizeof cross_slot - 1);
         return;
     }
@@ -696,10 +711,10 @@ static int script_of(char **argv)
 
 static void note_command(int server, int conn, int argc, char **argv)
 {
-    static const char *const names[RLI_SCRIPTS] = {"release",        "extend",    "renew", "grant",    "confirm",     "mint",
-                                                   "top up, fenced", "store",     "wait",  "leave",    "take",        "keep",
-                                                   "inspect",        "try queue", "enrol", "take all", "confirm all", "mint all",
-                                                   "proclaim",       "leader",    "find",  "shorten",  "designate",   "raise"};
+    static const char *const names[RLI_SCRIPTS] = {
+        "release",  "extend", "renew", "grant",   "confirm",   "mint",  "top up, fenced", "store",       "wait",
+        "leave",    "take",   "keep",  "inspect", "try queue", "enrol", "take all",       "confirm all", "mint all",
+        "proclaim", "leader", "find",  "shorten", "designate", "raise", "grant each"};
     int script;
 
     if (!world_trace)
@@ -758,6 +773,8 @@ static bool redirects(int conn, int argc, char **argv)
 
     if (!error)
         return false;
+    if (script && is_batch(script_of(argv), argc, argv) && strncmp(error, "CROSSSLOT", 9) == 0)
+        violated("a batch for server %d crosses a slot", net_conn_server(conn));
     note("server %d answers %s", net_conn_server(conn), error);
     reply(conn, &(struct answer){.type = ERROR, .text = error});
     return true;
