@@ -194,7 +194,9 @@ enum rl_finding_code {
     RL_FINDING_SLOTS_MIGRATING = 30,    /* locks in these slots may be refused */
     RL_FINDING_SLOTS_UNSERVED = 31,     /* no majority names a primary for them */
     RL_FINDING_TRUST_ALL = 32,          /* trust is all, so a failover starts no grace period */
-    RL_FINDING_TAGGED_PREFIX = 33       /* trust is auto, and the prefix's hash tag leaves a cluster one canary. Since 0.4 */
+    RL_FINDING_TAGGED_PREFIX = 33,      /* trust is auto, and the prefix's hash tag leaves a cluster one canary. Since 0.4 */
+    /* This one is about a single server again: it refuses DELEX or DELIFEQ, so releases use a script. Since 0.4 */
+    RL_FINDING_NATIVE_RELEASE_DENIED = 34
 };
 typedef struct rl_finding {
     size_t size;        /* as in rl_node_result */

@@ -83,7 +83,7 @@ void rli_batch_prepare(struct rli_node *node, struct rli_request *request)
     struct rli_batch *batch = &node->conn.batch;
 
     request->batch_size = 0;
-    if (request->alone || request->whole_script || !rli_node_is_direct(node) || node->conn.refuses_batches)
+    if (request->alone || request->native || request->whole_script || !rli_node_is_direct(node) || node->conn.refuses_batches)
         request->batch = RLI_BATCH_NONE;
     if (batch->count && request->batch == batch->kind && batch->end == node->conn.written &&
         batch->count < shapes[batch->kind].most_requests)

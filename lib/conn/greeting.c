@@ -175,9 +175,12 @@ static void learn_version(struct rli_greeting *greeting, const char *hello)
     char name[8];
     int major = 0, minor = 0;
 
-    if (sscanf(hello, "server:%7[a-z]:version:%3d.%2d", name, &major, &minor) == 3 &&
-        (strcmp(name, "redis") == 0 || strcmp(name, "valkey") == 0))
-        greeting->version = major * 100 + minor;
+    if (sscanf(hello, "server:%7[a-z]:version:%3d.%2d", name, &major, &minor) != 3)
+        return;
+    bool redis = strcmp(name, "redis") == 0, valkey = strcmp(name, "valkey") == 0;
+    greeting->version = redis || valkey ? major * 100 + minor : 0;
+    if (greeting->version >= (valkey ? 900 : 804))
+        greeting->native = valkey ? RLI_NATIVE_DELIFEQ : RLI_NATIVE_DELEX;
 }
 
 /* A server that has INFO must not be taken for one without an id because of one stray reply: a rollback would go unnoticed. */

@@ -36,7 +36,11 @@ struct rli_sight {
     bool own_data;               /* as far as it knows, it has not been a replica */
 };
 
+/* The server's own compare-and-delete. */
+enum rli_native_command { RLI_NATIVE_NONE, RLI_NATIVE_DELEX, RLI_NATIVE_DELIFEQ };
+
 struct rli_greeting {
+    enum rli_native_command native;
     struct rli_sight sight;
     uint8_t commands[RLI_MAX_GREETING];
     uint8_t count, answered;

@@ -7,6 +7,7 @@ redlatch_sources += files(
   'connect.c',
   'ghosts.c',
   'greeting.c',
+  'native.c',
   'node.c',
   'pipeline.c',
   'request.c',

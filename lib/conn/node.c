@@ -4,6 +4,7 @@
 #include "conn/node.h"
 
 #include "conn/batch.h"
+#include "conn/native.h"
 #include "proto/answer.h"
 
 #include <assert.h>
@@ -24,6 +25,15 @@ static void lose(struct rli_node *node, struct rli_request *request, int outcome
 
 enum outcome { WRITTEN, NO_MEMORY, NOT_WANTED };
 
+static bool write_command(struct rli_node *node, struct rli_request *request, const char *bytes, size_t size,
+                          const struct rli_command *command)
+{
+    bool written = bytes ? rli_node_write_bytes(node, bytes, size) : rli_node_write(node, command);
+
+    request->end = node->conn.written;
+    return written;
+}
+
 RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_request *request, const char *bytes, size_t size,
                                           rli_instant now)
 {
@@ -43,11 +53,11 @@ RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_requ
     node->sink->sent(request, now);
     if (!bytes)
         request->batch = (uint8_t)command.batch;
+    request->native = request->native && !request->alone && rli_native_choose(node, bytes, &command, now);
     rli_batch_prepare(node, request);
-    if (bytes ? !rli_node_write_bytes(node, bytes, size) : !rli_node_write(node, &command))
+    if (request->native ? !rli_native_write(node, request, &command) : !write_command(node, request, bytes, size, &command))
         return NO_MEMORY;
     request->sent = now;
-    request->end = node->conn.written;
     node->conn.asked = true;
     node->trust.unproved |= request->creates && request->life && !request->proves;
     request->state = RLI_REQUEST_OWED;
@@ -348,8 +358,20 @@ static void answered_batch(struct rli_node *node, struct rli_request *request, c
     }
 }
 
+static void answered_native(struct rli_node *node, struct rli_request *request, const struct rli_reply *exists, rli_instant now)
+{
+    static const struct rli_reply released = {.type = RLI_INTEGER, .integer = 1, .text = ""};
+
+    if (rli_native_has_deleted(node, request, exists))
+        node->sink->answered(request, &released, now);
+    else if (!send_alone(node, request, now))
+        lose(node, request, RL_NODE_UNREACHABLE, ENOMEM, now);
+}
+
 static void answered(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
+    if (node->owed.first->native && rli_native_takes_first_reply(node, reply))
+        return;
     struct rli_request *request = rli_queue_pop(&node->owed);
 
     if (request->on_reply) {
@@ -366,6 +388,8 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
     node->conn.misplaced |= node->conn.hushed && rli_add(node->begun, node->hush) <= now;
     if (request->batch_size)
         answered_batch(node, request, reply, now);
+    else if (request->native)
+        answered_native(node, request, reply, now);
     else
         node->sink->answered(request, reply, now);
     if (node->state == RLI_NODE_DRAINING && !node->owed.first) /* the server has come to all of it */

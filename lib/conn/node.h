@@ -86,6 +86,12 @@ static inline bool rli_node_hands_over(const struct rli_node *node)
     return !node->conn.greeting.cluster && node->role == RLI_ROLE_STANDALONE;
 }
 
+/* Does the server have its own compare-and-delete, and refuse it to us? */
+static inline bool rli_node_refuses_native(const struct rli_node *node)
+{
+    return node->conn.native == RLI_NATIVE_REFUSED;
+}
+
 /* Is a place with this node's channel being listened for? */
 static inline bool rli_node_is_listening(const struct rli_node *node)
 {

@@ -89,12 +89,17 @@ struct rli_batch { /* the last requests of the output, which can be merged (batc
     uint64_t start, end; /* in the connection's stream */
 };
 
+enum rli_native_state { RLI_NATIVE_UNTRIED, RLI_NATIVE_TRYING, RLI_NATIVE_ALLOWED, RLI_NATIVE_REFUSED }; /* native.h */
+
 struct rli_connection { /* zeroed when it ends */
     struct rli_codec *codec;
     struct rli_greeting greeting;
     struct rli_peer self;
     struct rli_flow flow;
     struct rli_batch batch;
+    enum rli_native_state native;
+    bool awaits_exists;       /* the oldest request is a native release that has had its first reply ... */
+    bool deleted;             /* ... which was 1 */
     bool refuses_batches;     /* its server has found the keys of one in different slots */
     uint64_t written, gone;   /* bytes of its stream: appended, and taken by the socket */
     rli_instant heard;        /* last bytes in */
@@ -201,6 +206,7 @@ struct rli_node {
     char channel[RLI_MAX_CHANNEL + 1]; /* of the connection; "" = it has none */
     struct rli_request subscribing;
     struct rli_request login;
+    struct rli_request native_trial;
     struct rli_request introductions[2];
     bool unwanted;      /* the server has refused those: this client does not try them again */
     bool dirty;         /* it is in the pool's list */

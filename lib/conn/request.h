@@ -42,12 +42,14 @@ struct rli_request {
     bool plain : 1;        /* a release that leaves the queue alone: the node has refused to let us touch it */
     bool outdated : 1;     /* the proof behind it found another canary than the one we knew */
     bool abandoned : 1;    /* nobody waits for the answer, and it must not be sent (again) */
-    bool listens : 1;   /* it takes a place in a queue: not sent before the connection listens on its channel, or else not at all */
-    bool alone : 1;     /* it has been sent in a batch, and is now sent again by itself */
-    uint8_t batch;      /* enum rli_batch_kind of its command */
-    uint8_t batch_size; /* so many requests, from this one on, were merged into one call; 0 = none */
-    uint8_t weight;     /* in the connection's window (core/flow.h); 0: it is not limited */
-    uint16_t load;      /* the weight of all unanswered requests when it was written, its own included */
+    bool listens : 1; /* it takes a place in a queue: not sent before the connection listens on its channel, or else not at all */
+    bool alone : 1;   /* a batch or native release has failed: it is sent again as a call of its own */
+    bool native : 1;  /* a release that may go without its script; once it is written: that did */
+    bool has_waiters : 1; /* ... and found a queue, to which the lock still has to be passed */
+    uint8_t batch;        /* enum rli_batch_kind of its command */
+    uint8_t batch_size;   /* so many requests, from this one on, were merged into one call; 0 = none */
+    uint8_t weight;       /* in the connection's window (core/flow.h); 0: it is not limited */
+    uint16_t load;        /* the weight of all unanswered requests when it was written, its own included */
     rli_instant sent;
     uint64_t end;         /* how much of the connection's stream was written with it; while it is deferred, before it */
     rli_instant deadline; /* of the answer */

@@ -56,6 +56,7 @@ struct rli_op {
     bool without_findings;                   /* check: nobody will read findings, so the settings are not asked for */
     bool whole_script;                       /* send the script's text, so that no later request overtakes a retry after NOSCRIPT */
     bool repairs;                            /* it only reads, but records a data loss that it finds (R3) */
+    uint32_t native;                         /* nodes that may get its release without the script (S6.6) */
     bool no_wait;                            /* at its deadline, requests that were sent stay pending */
     bool finished;
     bool has_former; /* the second half of `results` is in use */

@@ -13,6 +13,9 @@ void rli_queue_prepare(struct rli_op *op, rli_instant now);
 void rli_queue_notice(struct rli_engine *engine, const struct rli_round *round, const struct rli_answer *answer, rli_instant now);
 void rli_queue_give_back(struct rli_engine *engine, const rl_lock *lock, rli_instant now); /* it is about to be released */
 
+/* Returns the nodes on which nobody is likely to wait for a lock that is about to be released (S6.6). */
+uint32_t rli_queue_unlikely_nodes(const struct rli_engine *engine, const rl_lock *lock, rli_instant now);
+
 /* Nodes that may keep a queue for us now. */
 RLI_COLD uint32_t rli_queue_keepers(const struct rli_op *op, rli_instant now);
 

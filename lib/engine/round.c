@@ -302,6 +302,7 @@ static struct rli_request *open_request(struct rli_round *round, uint32_t node, 
     *request = *common;
     request->route = route;
     request->node = (uint8_t)node;
+    request->native = round->native & rli_bit(node);
     if (request->intent >= RLI_INTENT_EXTEND)
         rli_node_note_life(route, full_life(round->slots));
     round->open |= rli_bit(node);

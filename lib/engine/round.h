@@ -51,6 +51,7 @@ struct rli_round {
     enum rli_kind kind;
     enum rli_question question;  /* RLI_ASK */
     int64_t record;              /* RLI_DESIGNATE */
+    uint32_t native;             /* RLI_RELEASE: nodes that may get it without the script (S6.6) */
     uint32_t open;               /* requests without an answer yet */
     uint32_t skips;              /* nodes that are not asked, because they owe the answer to an earlier release (FC3) */
     uint32_t no_memory;          /* nodes for whose request there was none */
@@ -150,7 +151,7 @@ RLI_COLD void rli_round_withdraw(struct rli_round *round);
 rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_round *renewal, struct rli_slot *slot, uint32_t mask,
                              rli_span ttl, rli_instant now);
 
-/* Sends one node a request about the lock that nobody waits for, and that nothing depends on. */
+/* Sends one node a request about the lock that nobody waits for. */
 void rli_round_follow_up(struct rli_rounds *rounds, rl_lock *lock, enum rli_kind kind, uint32_t node, rli_instant now);
 
 #endif

@@ -26,6 +26,11 @@ static rli_instant held_since(const rl_lock *lock)
     return (rli_instant)(((uint64_t)lock->since_high << 32 | lock->since) << since_shift);
 }
 
+rli_span rli_lock_held_for(const rl_lock *lock, rli_instant now)
+{
+    return held_since(lock) ? now - held_since(lock) : RLI_NEVER;
+}
+
 void rli_note_slack(const rl_lock *lock, rli_span left, rli_instant now)
 {
     rli_span so_far = now + left - held_since(lock);

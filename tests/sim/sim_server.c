@@ -174,8 +174,17 @@ static struct answer publish(struct server *server, const char *channel, const c
     return answer_integer(heard);
 }
 
+/* In a third of the worlds the servers can compare and delete, and one in four of those refuses that (S6.6). The kind follows from
+ * what has been drawn already. */
+static const char *native_command(int server)
+{
+    return servers[1].keys.rate_ppm % 3 ? NULL : servers[server].keys.rate_ppm % 2 ? "DELEX" : "DELIFEQ";
+}
+
 static void hello(int conn)
 {
+    const char *native = native_command(net_conn_server(conn));
+    const char *name = native && strcmp(native, "DELIFEQ") == 0 ? "valkey" : "redis";
     const char *mode = topology_mode(net_conn_server(conn));
     char bytes[160];
 
@@ -184,8 +193,8 @@ static void hello(int conn)
         return;
     }
     peers[conn].resp3 = true;
-    snprintf(bytes, sizeof bytes, "%%%d\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n",
-             mode ? 4 : 3);
+    snprintf(bytes, sizeof bytes, "%%%d\r\n$6\r\nserver\r\n$%zu\r\n%s\r\n$7\r\nversion\r\n$5\r\n%s\r\n$5\r\nproto\r\n:3\r\n",
+             mode ? 4 : 3, strlen(name), name, native ? "9.0.0" : "7.2.4");
     if (mode)
         snprintf(bytes + strlen(bytes), sizeof bytes - strlen(bytes), "$4\r\nmode\r\n$%zu\r\n%s\r\n", strlen(mode), mode);
     say(conn, bytes);
@@ -768,7 +777,7 @@ static bool misbehaves(int conn, const char *what)
 static bool redirects(int conn, int argc, char **argv)
 {
     bool script = strncmp(argv[0], "EVAL", 4) == 0;
-    int keys = script ? atoi(argv[2]) : argc > 1 && (strcmp(argv[0], "GET") == 0 || strcmp(argv[0], "SET") == 0);
+    int keys = script ? atoi(argv[2]) : argc > 1 && strstr("GET SET EXISTS DELEX DELIFEQ", argv[0]);
     const char *error = topology_redirect(net_conn_server(conn), argv + (script ? 3 : 1), keys);
 
     if (!error)
@@ -778,6 +787,23 @@ static bool redirects(int conn, int argc, char **argv)
     note("server %d answers %s", net_conn_server(conn), error);
     reply(conn, &(struct answer){.type = ERROR, .text = error});
     return true;
+}
+
+static void compare_and_delete(int conn, int argc, char **argv)
+{
+    int number = net_conn_server(conn);
+    const char *native = native_command(number), *value = server_value(number, argv[1], world_now);
+    struct answer answer = answer_integer(0);
+
+    if (!native || strcmp(native, argv[0]) != 0 || !peers[conn].resp3)
+        violated("server %d is sent %s, which its HELLO has not shown", number, argv[0]);
+    if (servers[number].keys.rate_ppm / 6 % 4 == 0) {
+        answer = answer_text(ERROR, "NOPERM this user has no permissions");
+    } else if (servers[number].keys.read_only || (value && strcmp(value, argv[argc - 1]) == 0)) {
+        answer = keys_command(&servers[number].keys, 2, (char *[]){(char[]){"DEL"}, argv[1]});
+        was_asked_to_release(conn, argv[argc - 1]);
+    }
+    reply(conn, &answer);
 }
 
 static void command(int conn, int argc, char **argv)
@@ -809,6 +835,8 @@ static void command(int conn, int argc, char **argv)
         say_time(server, conn);
     } else if (strcmp(argv[0], "SUBSCRIBE") == 0) {
         subscribe(conn, argv[1]);
+    } else if (strncmp(argv[0], "DEL", 3) == 0) {
+        compare_and_delete(conn, argc, argv);
     } else {
         struct answer answer = keys_command(&server->keys, argc, argv);
         if (answer.type == STATUS)

@@ -51,10 +51,10 @@ static int stop_servers(void **state)
     return 0;
 }
 
-/* The page names these as optional: they only add findings, or the library's name in CLIENT LIST. */
+/* The page names these as optional: they only add findings, speed, or the library's name in CLIENT LIST. */
 static bool is_optional(const char *object)
 {
-    static const char *const optional[] = {"config|get", "config", "client|setinfo"};
+    static const char *const optional[] = {"config|get", "config", "client|setinfo", "delex", "delifeq"};
 
     for (size_t i = 0; i < sizeof optional / sizeof *optional; i++)
         if (strcmp(object, optional[i]) == 0)

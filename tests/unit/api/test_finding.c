@@ -172,6 +172,7 @@ static const struct {
     {{{RLI_FACT_INFO, 0}}, "20/1"},
     {{{RLI_FACT_CONFIG, 0}}, "21/1"},
     {{{RLI_FACT_TIME, 0}}, "22/1"},
+    {{{RLI_FACT_NO_NATIVE, 1}}, "34/1"},
     {{{RLI_FACT_ROUND_TRIP, 83400}}, "23/2"},
     {{{RLI_FACT_ROUND_TRIP, 62600}}, "23/1"},
     {{{RLI_FACT_ROUND_TRIP, 62500}}, ""},

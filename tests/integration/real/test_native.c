@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: MIT */
+/* test_native.c - the release by the server's own compare-and-delete (S6.6). Most cases need Redis 8.4 or Valkey 9. */
+#include "real.h"
+
+enum { TRIES = 200 };
+
+static const char *command; /* in lower case */
+
+static rl_client *begin(const char *url)
+{
+    command = ts_server_is_valkey(P1) ? "delifeq" : "delex";
+    if (ts_reply(P1, "COMMAND INFO %s", command)->element[0]->type != REDIS_REPLY_ARRAY)
+        skip();
+    rl_client *client = patient(url);
+    ts_equal(rl_client_check(client, NULL), RL_OK); /* This includes the command's trial. */
+    return client;
+}
+
+/* Takes and releases a lock, with `disturb` in between, until that was fast enough for the native command. Returns the result. */
+static int brief_cycle(rl_client *client, void (*disturb)(void))
+{
+    for (int i = 0; i < TRIES; i++) {
+        ts_command(P1, "FLUSHALL");
+        ts_command(P1, "CONFIG RESETSTAT");
+        rl_lock *lock = taken(client, "k", LONG);
+        if (disturb)
+            disturb();
+        int status = rl_release(lock);
+        if (strstr(ts_command(P1, "INFO commandstats"), command))
+            return status;
+    }
+    fail_msg("no release has used %s", command);
+    return RL_E_INVALID;
+}
+
+static void a_brief_lock_needs_no_script(void **state)
+{
+    rl_client *client = begin(ts_server_url(P1));
+
+    (void)state;
+    ts_equal(brief_cycle(client, NULL), RL_OK);
+    ts_equal(ts_calls(P1, "evalsha"), 0);
+    ts_equal(ts_dbsize(P1), 0);
+    rl_client_free(client);
+}
+
+static void delete_key(void)
+{
+    ts_del(P1, "rl:k");
+}
+
+static void replace_key(void)
+{
+    ts_set_px(P1, "rl:k", foreign, LONG);
+}
+
+static void replace_by_hash(void)
+{
+    ts_command(P1, "EVAL %s 1 rl:k", "redis.call('DEL', KEYS[1]) return redis.call('HSET', KEYS[1], 'a', 'b')");
+}
+
+static void the_script_explains_a_loss(void **state)
+{
+    rl_client *client = begin(ts_server_url(P1));
+
+    (void)state;
+    ts_equal(brief_cycle(client, delete_key), RL_LOST);
+    ts_equal(brief_cycle(client, replace_key), RL_LOST);
+    ts_check(ts_holds(P1, "rl:k", foreign), "another's lock was deleted");
+    ts_equal(brief_cycle(client, replace_by_hash), RL_LOST);
+    ts_check(ts_exists(P1, "rl:k"), "a hash was deleted");
+    rl_client_free(client);
+}
+
+static void add_waiter(void)
+{
+    ts_command(P1, "ZADD {rl:k}:queue 1 %s", "7 wake\n30000");
+}
+
+static void a_waiter_still_gets_the_lock(void **state)
+{
+    rl_client *client = begin(ts_server_url(P1));
+    redisContext *waiter = redisConnect("127.0.0.1", ts_server_port(P1));
+
+    (void)state;
+    freeReplyObject(redisCommand(waiter, "SUBSCRIBE wake"));
+    ts_equal(brief_cycle(client, add_waiter), RL_OK);
+    ts_check(ts_wait_present(P1, "rl:k", SOON) && ts_holds(P1, "rl:k", "~7 wake"), "the lock was not passed on");
+    redisFree(waiter);
+    rl_client_free(client);
+}
+
+static void other_releases_keep_the_script(void **state)
+{
+    rl_client *client = begin(ts_server_url(P1));
+
+    (void)state;
+    ts_command(P1, "CONFIG RESETSTAT");
+    rl_lock *lock = taken(client, "long", LONG);
+    ts_sleep_ms(15);
+    ts_equal(rl_release(lock), RL_OK);
+    ts_equal(rl_release_with(taken(client, "unwaited", LONG), RL_NO_WAIT, NULL), RL_OK);
+    ts_set_px(P1, "rl:wanted", foreign, 50);
+    ts_equal(rl_acquire(client, "wanted", LONG, SOON, &lock), RL_OK);
+    ts_equal(rl_release(lock), RL_OK);
+    ts_equal(ts_calls(P1, command), 0);
+    rl_client_free(client);
+}
+
+static bool is_noted(rl_client *client)
+{
+    rl_report *report = new_report();
+    rl_finding finding = {.size = sizeof finding};
+    bool noted = false;
+
+    ts_equal(rl_client_check(client, report), RL_OK);
+    for (size_t i = 0; i < rl_report_finding_count(report); i++) {
+        ts_equal(rl_report_finding(report, i, &finding), RL_OK);
+        noted |= finding.code == RL_FINDING_NATIVE_RELEASE_DENIED && finding.severity == RL_SEVERITY_NOTE;
+    }
+    rl_report_free(report);
+    return noted;
+}
+
+static void cycle_often(rl_client *client)
+{
+    for (int i = 0; i < TRIES; i++)
+        ts_equal(rl_release(taken(client, "k", LONG)), RL_OK);
+}
+
+static void an_acl_may_refuse_the_command(void **state)
+{
+    char url[96];
+
+    (void)state;
+    ts_command(P1, "ACL SETUSER old reset on >secret-word ~* &* +@all");
+    snprintf(url, sizeof url, "redis://old:secret-word@127.0.0.1:%d", ts_server_port(P1));
+    rl_client *client = begin(url);
+    ts_check(!is_noted(client), "a note without a cause");
+    ts_command(P1, "ACL SETUSER old -%s", command);
+    ts_command(P1, "CONFIG RESETSTAT");
+    cycle_often(client);
+    ts_check(strstr(ts_command(P1, "INFO errorstats"), "NOPERM:count=1\r"), "the command was not tried exactly once");
+    rl_client_free(client);
+    client = patient(url);
+    ts_check(is_noted(client), "no note");
+    rl_client_free(client);
+}
+
+/* A managed service may report the version without having the command. */
+static void an_unknown_command_is_tried_once(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(P1);
+
+    (void)state;
+    if (strncmp(ts_info(P1, "redis_version"), "6.0.", 4) == 0)
+        skip();
+    ts_proxy_answer(proxy, "HELLO", -1, "*4\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n8.4.0\r\n");
+    ts_proxy_answer(proxy, "DELEX", -1, "-ERR unknown command 'DELEX'\r\n");
+    rl_client *client = patient(ts_proxy_url(proxy));
+    cycle_often(client);
+    ts_equal(ts_proxy_requests(proxy, "DELEX"), 1);
+    ts_equal(ts_proxy_requests(proxy, "EVALSHA"), TRIES);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        REAL_TEST(a_brief_lock_needs_no_script),  REAL_TEST(the_script_explains_a_loss),
+        REAL_TEST(a_waiter_still_gets_the_lock),  REAL_TEST(other_releases_keep_the_script),
+        REAL_TEST(an_acl_may_refuse_the_command), REAL_TEST(an_unknown_command_is_tried_once),
+    };
+    return REAL_RUN("native", tests);
+}
