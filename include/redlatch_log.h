@@ -32,7 +32,10 @@ enum rl_log_kind {
     RL_LOG_PRIMARY_CHANGED =
         1 << 14, /* behind Sentinel or in a cluster, a primary was replaced; name is the new one's. Since 0.3 */
     /* This name has leases of different lengths, and max_ttl_ms is 0 (rl_stats_values.mixed_ttls). A client logs that once. Since 0.4. */
-    RL_LOG_MIXED_TTLS = 1 << 15
+    RL_LOG_MIXED_TTLS = 1 << 15,
+    /* The Sentinels know of more Sentinels than a URL without ?sentinels= lists, so the others can fail over unnoticed. name is the
+     * URL's first host and its service. A client logs that once for each URL. Since 0.4. */
+    RL_LOG_UNLISTED_SENTINELS = 1 << 16
 };
 
 typedef struct rl_log_record {
@@ -54,6 +57,8 @@ typedef struct rl_log_record {
     uint32_t step;        /* enum rl_election_event_kind (redlatch_election.h) */
     char correlation[64]; /* that of the request, or "" */
     char name[96];        /* of the lock (of several the first), cut if longer; bytes that are not printable ASCII, and %, as %xx */
+    /* In RL_LOG_UNLISTED_SENTINELS, the Sentinels know of so many, and the URL lists so many. Since 0.4. */
+    uint32_t sentinels, sentinels_listed;
 } rl_log_record;
 
 /* Begins to keep records, at most `records` that are not read yet; 0 ends it. Records of an earlier call that were not read are gone.

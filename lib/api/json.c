@@ -13,8 +13,9 @@
 static const char *kind_of(uint32_t kind)
 {
     static const char *const kinds[] = {
-        "acquired", "not_acquired", "attempt", "extended", "renewed",   "jeopardy", "recovered",       "lost",
-        "released", "freed",        "own",     "node_up",  "node_down", "election", "primary_changed", "mixed_ttls",
+        "acquired",           "not_acquired", "attempt", "extended", "renewed",   "jeopardy", "recovered",       "lost",
+        "released",           "freed",        "own",     "node_up",  "node_down", "election", "primary_changed", "mixed_ttls",
+        "unlisted_sentinels",
     };
     size_t i = kind ? (size_t)__builtin_ctz(kind) : 32;
     return i < sizeof kinds / sizeof *kinds ? kinds[i] : "unknown";
@@ -97,7 +98,7 @@ size_t rl_log_text(const rl_log_record *record, char *buffer, size_t size)
 {
     enum {
         HAS_RESULT = RL_LOG_ACQUIRED | RL_LOG_NOT_ACQUIRED | RL_LOG_EXTENDED | RL_LOG_RELEASED,
-        OF_NODE = RL_LOG_NODE_UP | RL_LOG_NODE_DOWN | RL_LOG_PRIMARY_CHANGED
+        OF_NODE = RL_LOG_NODE_UP | RL_LOG_NODE_DOWN | RL_LOG_PRIMARY_CHANGED | RL_LOG_UNLISTED_SENTINELS
     };
     struct rli_line line = {.at = buffer, .room = size};
 
@@ -124,6 +125,10 @@ size_t rl_log_text(const rl_log_record *record, char *buffer, size_t size)
         add_ms(&line, ",\"remaining_ms\":", record->remaining_ns);
     add_number(&line, ",\"fence\":", record->fence);
     add_number(&line, ",\"errno\":", record->sys_errno);
+    add_number(&line, ",\"sentinels\":", record->sentinels);
+    add_number(&line, ",\"listed\":", record->sentinels_listed);
+    if (record->kind == RL_LOG_UNLISTED_SENTINELS)
+        add_string(&line, ",\"advice\":", "list every Sentinel in the URL, or add ?sentinels=N in all clients");
     rli_line_add(&line, "}");
     return line.length;
 }

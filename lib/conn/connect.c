@@ -140,8 +140,15 @@ bool rli_node_backing_off(const struct rli_node *node, rli_instant now)
     return node->state == RLI_NODE_OFF && now < rli_node_backs_off_until(node);
 }
 
+/* The server at the present address answers, but is of no use. So the next attempt begins with another. */
+static void avoid_address(struct rli_node *node)
+{
+    node->worked.size = 0;
+    node->address = (node->address + 1) % node->address_count;
+}
+
 /* No connection came about: whoever waited for it is told, and for a while nobody tries again. */
-RLI_COLD void rli_node_give_up_connecting(struct rli_node *node, rli_instant now)
+RLI_COLD static void give_up(struct rli_node *node, rli_instant now)
 {
     struct rli_queue waiting;
 
@@ -184,11 +191,6 @@ static void try_address(struct rli_node *node, rli_instant now)
     rli_node_want(node, RLI_WANT_CONNECT);
 }
 
-static bool same_address(const struct rli_address *a, const struct rli_address *b)
-{
-    return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
-}
-
 /* T8: an announced address gets our password only if its source may name it. */
 static void drop_forbidden_addresses(struct rli_node *node)
 {
@@ -214,7 +216,7 @@ static void try_addresses(struct rli_node *node, rli_instant now)
     node->addresses_tried = 0;
     node->address %= node->address_count;
     for (uint32_t i = 0; i < node->address_count; i++)
-        if (same_address(&node->addresses[i], &node->worked))
+        if (rli_address_equal(&node->addresses[i], &node->worked))
             node->address = i;
     try_address(node, now);
 }
@@ -238,10 +240,12 @@ RLI_COLD void rli_node_connect(struct rli_node *node, rli_instant now)
     node->sweep_at = rli_node_next_sweep(node, now);
     node->eager_at = rli_add(rli_max(node->eager_at, now), attempt_share);
     node->expires = rli_add(now, node->env->terms.node_timeout);
-    if (node->env->connector && node->role)
+    if (url->pinned)
+        node->addresses[0] = *url->pinned;
+    else if (node->env->connector && node->role)
         guess_address(node);
     at_hand =
-        node->env->connector /* which looks up names itself */ ||
+        url->pinned || node->env->connector /* which looks up names itself */ ||
         (url->path ? rli_address_unix(url->path, node->addresses) : rli_address_numeric(url->host, url->port, node->addresses));
     if (at_hand) {
         node->address_count = 1;
@@ -326,8 +330,8 @@ static void note_address_failure(struct rli_node *node, enum rli_connection_step
     node->failure.step = (uint8_t)step;
 }
 
-/* What was noted ends this attempt: the next address, or none. */
-static void try_another(struct rli_node *node, rli_instant now)
+/* Returns false if no address or no time is left. A later attempt then begins with the next address. */
+static bool try_next_address(struct rli_node *node, rli_instant now)
 {
     bool again = another_address_is_left(node) && now < node->expires;
 
@@ -336,9 +340,29 @@ static void try_another(struct rli_node *node, rli_instant now)
     if (again) {
         end_connection(node);
         try_address(node, now);
-    } else {
-        rli_node_give_up_connecting(node, now);
     }
+    return again;
+}
+
+/* What was noted ends this attempt: the next address, or none. */
+static void try_another(struct rli_node *node, rli_instant now)
+{
+    if (!try_next_address(node, now))
+        give_up(node, now);
+}
+
+/* A server that fails the handshake may be one of several with that name. A refusal of our credentials is final for this attempt. */
+RLI_COLD void rli_node_give_up_connecting(struct rli_node *node, rli_instant now)
+{
+    if (node->state == RLI_NODE_GREETING) {
+        node->failure.step = node->failure.step ? node->failure.step : RLI_STEP_LOGIN;
+        node->worked.size = 0;
+        if (node->failure.denied)
+            avoid_address(node);
+        else if (try_next_address(node, now))
+            return;
+    }
+    give_up(node, now);
 }
 
 void rli_node_dial_failed(struct rli_node *node, int sys_errno, const char *words, rli_instant now)
@@ -514,8 +538,11 @@ RLI_COLD void rli_node_lose_owed(struct rli_node *node, bool died, int outcome, 
 /* A connection that never answered anything is as bad as none: otherwise a peer that ends each one would be called without pause. */
 static void count_useless(struct rli_node *node, bool violated, rli_instant now)
 {
-    if ((node->conn.asked || violated) && !node->conn.useful)
+    if ((node->conn.asked || violated) && !node->conn.useful) {
+        if (node->backoff) /* It is the second failure in a row. */
+            avoid_address(node);
         back_off(node, now);
+    }
 }
 
 static void reconnect_if_wanted(struct rli_node *node, rli_instant now)
@@ -647,6 +674,14 @@ RLI_COLD void rli_node_notice_misplaced(struct rli_node *node, const struct rli_
         node->conn.misplaced = rli_add(node->begun, misplaced_for) <= now;
 }
 
+void rli_node_move_on(struct rli_node *node)
+{
+    if (node->state != RLI_NODE_READY || node->owed.first)
+        return;
+    avoid_address(node);
+    disconnect(node);
+}
+
 void rli_node_leave_misplaced(struct rli_node *node, rli_instant now)
 {
     if (node->state == RLI_NODE_READY && node->conn.leave_by && node->conn.leave_by <= now)
@@ -654,6 +689,8 @@ void rli_node_leave_misplaced(struct rli_node *node, rli_instant now)
     if (node->state != RLI_NODE_READY || !node->conn.misplaced || node->owed.first || node->trust.granted.first ||
         rli_node_unsent(node))
         return;
+    if (!node->conn.hushed)
+        avoid_address(node);
     disconnect(node);
     rli_node_go_deaf(node, now);
     reconnect_if_wanted(node, now);

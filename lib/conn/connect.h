@@ -57,6 +57,8 @@ void rli_node_abandon(struct rli_node *node, rli_instant now);
 void rli_node_drained(struct rli_node *node, rli_instant now);
 void rli_node_lose_owed(struct rli_node *node, bool died, int outcome, int sys_errno, const char *words, rli_instant now);
 void rli_node_notice_misplaced(struct rli_node *node, const struct rli_reply *reply, rli_instant now);
+/* Closes a ready connection that owes nothing. The next one resolves the name again, and begins with another address. */
+void rli_node_move_on(struct rli_node *node);
 void rli_node_leave_misplaced(struct rli_node *node, rli_instant now);
 
 #endif

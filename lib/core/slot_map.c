@@ -36,7 +36,7 @@ bool rli_same_primary(const struct rli_primary *a, const struct rli_primary *b)
 {
     if (a->id[0] || b->id[0])
         return strcmp(a->id, b->id) == 0;
-    return a->epoch == b->epoch && same_address(a, b);
+    return a->epoch == b->epoch && (same_address(a, b) || (a->run[0] && strcmp(a->run, b->run) == 0));
 }
 
 /* FNV-1a, with a final mix so that the sum of several digests depends on all their bits. */
@@ -267,6 +267,48 @@ static struct support count_support(const struct vote *vote, uint32_t slot, cons
     return support;
 }
 
+static uint32_t votes_for_address(const struct vote *vote, const struct rli_primary *primary)
+{
+    uint32_t votes = 0;
+
+    for (uint32_t i = 0; i < vote->count; i++) {
+        const struct rli_primary *named = choice(vote, i, 0);
+        votes += named && named->epoch == primary->epoch && same_address(named, primary);
+    }
+    return votes;
+}
+
+static bool is_numeric(const char *host)
+{
+    return strchr(host, ':') || !host[strspn(host, "0123456789.")];
+}
+
+/* Sentinels may spell one server differently. It gets the address that most of them give; in a tie, a numeric one needs no resolver.
+ * Its run id is known only if they agree on it. Returns the number of votes for that address. */
+static uint32_t choose_address(const struct vote *vote, const struct rli_primary *candidate, struct rli_primary *ret)
+{
+    const char *run = "";
+    bool agree = true;
+    uint32_t most = 0;
+
+    *ret = *candidate;
+    for (uint32_t i = 0; i < vote->count; i++) {
+        const struct rli_primary *named = choice(vote, i, 0);
+        if (!named || !rli_same_primary(named, candidate))
+            continue;
+        uint32_t votes = votes_for_address(vote, named);
+        if (votes > most || (votes == most && is_numeric(named->host) && !is_numeric(ret->host))) {
+            most = votes;
+            *ret = *named;
+        }
+        agree &= !run[0] || !named->run[0] || strcmp(run, named->run) == 0;
+        run = named->run[0] ? named->run : run;
+    }
+    run = agree ? run : "";
+    memcpy(ret->run, run, strlen(run) + 1);
+    return most;
+}
+
 bool rli_slot_map_tally(struct rli_slot_map *ret, const struct rli_slot_map *const *answers, uint32_t count, uint32_t sentinels,
                         struct rli_tally *ret_tally)
 {
@@ -292,6 +334,11 @@ bool rli_slot_map_tally(struct rli_slot_map *ret, const struct rli_slot_map *con
         ret_tally->unanimous &= support.votes == vote.count;
         if (support.votes < majority)
             continue;
+        struct rli_primary chosen;
+        if (!vote.cluster) {
+            ret_tally->mixed = choose_address(&vote, candidate, &chosen) < majority;
+            support.entry = &chosen;
+        }
         bool confirmed = support.others >= to_confirm;
         enum rli_added added = rli_slot_map_add(ret, slot, last, support.entry, confirmed);
         if (added == RLI_ADD_NO_MEMORY) {

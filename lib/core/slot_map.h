@@ -15,6 +15,7 @@ struct rli_primary {
     uint16_t port;               /* 0: the source knows no address for it */
     uint8_t source_scope;        /* enum rli_scope of the source that announced the address (T8) */
     char id[RLI_NODE_ID + 1];    /* cluster node id; "" behind Sentinel */
+    char run[RLI_NODE_ID + 1];   /* the run id that a Sentinel has last seen there; "": not known */
     char host[RLI_MAX_HOST + 1]; /* a name, or an address without brackets */
 };
 
@@ -39,7 +40,7 @@ struct rli_slot_map {
 void rli_slot_map_clear(struct rli_slot_map *map);
 void rli_slot_map_free(struct rli_slot_map *map);
 
-/* The same node id in a cluster; the same address and epoch behind Sentinel. */
+/* The same node id in a cluster; behind Sentinel, the same epoch with the same address or run id. */
 bool rli_same_primary(const struct rli_primary *a, const struct rli_primary *b);
 /* The index of that primary in the map, or -1. */
 int rli_slot_map_find(const struct rli_slot_map *map, const struct rli_primary *primary);
@@ -63,13 +64,14 @@ struct rli_tally {
     uint32_t voters;    /* answers from distinct sources */
     uint32_t served;    /* slots that have a primary; RLI_SLOTS: all */
     uint32_t confirmed; /* slots whose range is confirmed */
+    bool mixed;         /* the Sentinels' majority needs votes for different addresses of one server */
     bool unanimous;     /* all of those answers are alike */
 };
 
 /* Fills *ret with the primary that more than half of the sources name for each slot (T1).
  *
  * `answers` are the maps that the sources have sent in one poll, at most RLI_MAX_ANSWERS. `sentinels` is the
- * number of Sentinels in the URL, or 0 for a cluster. In a cluster only an answer with `self` counts, once per node
+ * number of Sentinels that the URL covers, or 0 for a cluster. In a cluster only an answer with `self` counts, once per node
  * id; only answers that list the same primaries add up; and the number of sources is that of the longest list in any answer.
  * Returns false if out of memory; *ret is then empty. */
 enum { RLI_MAX_ANSWERS = 2 * RLI_MAX_PRIMARIES };

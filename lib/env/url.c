@@ -41,7 +41,7 @@ struct parser {
 
 /* What a query has said so far. Each is -1 until it is given. */
 struct query {
-    int64_t db, tls, verify, check_hostname;
+    int64_t db, tls, verify, check_hostname, sentinels;
 };
 
 static void free_secret(char *secret)
@@ -274,8 +274,10 @@ static bool parameter(struct parser *p, struct rli_url *url, struct query *query
     enum rli_parameter which = equals ? rli_url_parameter((struct rli_slice){pair.from, equals}) : RLI_PARAMETER_UNKNOWN;
     struct rli_slice value = {equals ? equals + 1 : pair.to, pair.to};
     int flag = rli_text_bool(value);
-    uint32_t db = 0;
+    uint32_t db = 0, count = 0;
 
+    if (rli_parameter_is_for_sentinels(which) && url->kind != RLI_URL_SENTINEL)
+        which = RLI_PARAMETER_UNKNOWN;
     switch (which) {
     case RLI_PARAMETER_UNKNOWN:
         return refuse(p, pair.from - 1, RL_FAULT_URL_QUERY);
@@ -292,10 +294,11 @@ static bool parameter(struct parser *p, struct rli_url *url, struct query *query
         return set_text_once(p, value, RL_MAX_PASSWORD, &url->password);
     case RLI_PARAMETER_SENTINEL_USER:
     case RLI_PARAMETER_SENTINEL_PASSWORD:
-        if (url->kind != RLI_URL_SENTINEL)
-            return refuse(p, pair.from - 1, RL_FAULT_URL_QUERY);
         return set_text_once(p, value, RL_MAX_PASSWORD,
                              which == RLI_PARAMETER_SENTINEL_USER ? &url->sentinel_user : &url->sentinel_password);
+    case RLI_PARAMETER_SENTINELS:
+        return number(p, value, RLI_MAX_URL_HOSTS, RL_FAULT_URL_SENTINELS, &count) &&
+               (count ? set_once(p, value.from, &query->sentinels, count) : refuse(p, value.from, RL_FAULT_URL_SENTINELS));
     case RLI_PARAMETER_TLS:
         return set_once(p, value.from, &query->tls, flag);
     case RLI_PARAMETER_CERT_REQS:
@@ -344,6 +347,7 @@ static bool read_query(struct parser *p, struct rli_url *url, struct query *quer
     if (url->kind == RLI_URL_CLUSTER && query->db > 0)
         return refuse(p, p->list + url->at, RL_FAULT_CLUSTER_DB);
     url->db = query->db < 0 ? 0 : (uint32_t)query->db;
+    url->sentinels = query->sentinels < 0 ? 0 : (uint32_t)query->sentinels;
     return apply_tls(p, url, query, part.from);
 }
 
@@ -442,7 +446,7 @@ static bool finish_url(struct parser *p, const char *end)
 {
     struct rli_url *url = &p->urls[p->count - 1];
     struct rli_slice address = p->written.addresses[p->written.count - 1];
-    struct query query = {.db = -1, .tls = p->written.tls ? 1 : -1, .verify = -1, .check_hostname = -1};
+    struct query query = {.db = -1, .tls = p->written.tls ? 1 : -1, .verify = -1, .check_hostname = -1, .sentinels = -1};
     bool ok;
 
     p->more_hosts = false;

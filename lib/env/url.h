@@ -21,6 +21,8 @@ enum { RLI_TLS_FILES = 4, RLI_MAX_URL_HOSTS = 16 };
 enum rli_url_kind { RLI_URL_STANDALONE, RLI_TOPOLOGIES(RLI_URL_KIND) };
 #undef RLI_URL_KIND
 
+struct rli_address;
+
 struct rli_url_host {
     char *host;
     size_t at; /* offset in the list */
@@ -37,6 +39,7 @@ struct rli_url {
     uint32_t db;
     uint16_t port;
     bool tls;
+    const struct rli_address *pinned; /* the one address of `host` to use, without resolving it; or NULL */
     /* TLS settings from the query */
     bool has_verify;
     uint32_t verify;                /* enum rl_tls_verify */
@@ -45,6 +48,7 @@ struct rli_url {
     enum rli_url_kind kind;
     uint32_t host_count;        /* 1 .. RLI_MAX_URL_HOSTS; 0 for a standalone server */
     struct rli_url_host *hosts; /* the Sentinels, or the cluster's seed nodes; all different */
+    uint32_t sentinels;         /* from ?sentinels=, which makes the hosts seeds (T14); else 0 */
     char *service;              /* the name under which the Sentinels monitor the primary */
     char *sentinel_user;        /* or NULL */
     char *sentinel_password;    /* or NULL */
@@ -66,6 +70,12 @@ int rli_urls_merge_tls(const struct rli_url *urls, uint32_t count, rl_tls *tls, 
 
 /* Forgets what the queries say about verification, so that they cannot weaken it. */
 void rli_urls_require_verify(struct rli_url *urls, uint32_t count);
+
+/* A poll needs more than half of so many Sentinels. */
+static inline uint32_t rli_url_sentinel_count(const struct rli_url *url)
+{
+    return url->sentinels ? url->sentinels : url->host_count;
+}
 
 bool rli_url_same_login(const struct rli_url *a, const struct rli_url *b);
 

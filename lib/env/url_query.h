@@ -13,6 +13,7 @@ enum rli_parameter {
     RLI_PARAMETER_PASSWORD,
     RLI_PARAMETER_SENTINEL_USER,
     RLI_PARAMETER_SENTINEL_PASSWORD,
+    RLI_PARAMETER_SENTINELS,
     RLI_PARAMETER_TLS,
     RLI_PARAMETER_CERT_REQS,
     RLI_PARAMETER_SKIP_VERIFY,
@@ -24,6 +25,11 @@ enum rli_parameter {
 };
 
 enum rli_parameter rli_url_parameter(struct rli_slice name);
+
+static inline bool rli_parameter_is_for_sentinels(enum rli_parameter parameter)
+{
+    return parameter >= RLI_PARAMETER_SENTINEL_USER && parameter <= RLI_PARAMETER_SENTINELS;
+}
 
 /* For Python's ssl_cert_reqs: 1 = verify the server's certificate, 0 = do not, -1 = not a valid value. */
 int rli_url_cert_reqs(struct rli_slice value);

@@ -6,6 +6,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
+bool rli_address_equal(const struct rli_address *a, const struct rli_address *b)
+{
+    return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
+}
+
 static enum rli_scope ipv4_scope(const unsigned char bytes[4])
 {
     if (bytes[0] == 127 || bytes[0] == 0)

@@ -15,6 +15,8 @@ enum rli_scope {
     RLI_SCOPE_NONE    /* multicast, broadcast or a unix socket: never accepted */
 };
 
+bool rli_address_equal(const struct rli_address *a, const struct rli_address *b);
+
 enum rli_scope rli_address_scope(const struct rli_address *address);
 
 /* May the client connect to an address that a source in `source_scope` has announced? A loopback, unspecified or

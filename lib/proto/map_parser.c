@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* map_parser.c - turns the elements of a topology reply into a slot map.
  *
- *     CLUSTER SLOTS      [[first, last, [host, port, id, ...], replicas...], ...]
- *     SENTINEL MASTER    [field, value, field, value, ...]
+ *     CLUSTER SLOTS                       [[first, last, [host, port, id, ...], replicas...], ...]
+ *     SENTINEL MASTER                     [field, value, field, value, ...]
+ *     SENTINEL GET-MASTER-ADDR-BY-NAME    [host, port]
+ *     SENTINEL SENTINELS                  [[field, value, ...], ...]
  *
  * Replicas, metadata and unknown fields are skipped. After the first fault the rest of the reply is ignored. */
 #include "proto/map_parser.h"
@@ -182,14 +184,21 @@ static void finish_cluster(struct rli_map_parser *parser)
     map->self = find_self(parser);
 }
 
-/* ---- SENTINEL MASTER ---- */
+/* ---- The replies of a Sentinel ---- */
 
-enum { FIELD_IP, FIELD_PORT, FIELD_EPOCH, FIELD_OTHERS, FIELD_UNKNOWN };
+enum { FIELD_IP, FIELD_PORT, FIELD_RUN, FIELD_FLAGS, FIELD_FAILOVER, FIELD_EPOCH, FIELD_OTHERS, FIELD_HELLO, FIELD_UNKNOWN };
 enum { REQUIRED_FIELDS = 1 << FIELD_IP | 1 << FIELD_PORT | 1 << FIELD_EPOCH };
+enum { THREE_HELLOS_MS = 6000 };
+
+static bool text_contains(const struct rli_element *element, const char *word)
+{
+    return element->type == RLI_ELEMENT_TEXT && memmem(element->text, (size_t)element->number, word, strlen(word));
+}
 
 static void read_field_name(struct rli_map_parser *parser, const struct rli_element *element)
 {
-    static const char *const names[] = {"ip", "port", "config-epoch", "num-other-sentinels"};
+    static const char *const names[FIELD_UNKNOWN] = {
+        "ip", "port", "runid", "flags", "failover-state", "config-epoch", "num-other-sentinels", "last-hello-message"};
 
     if (element->type != RLI_ELEMENT_TEXT) {
         fail(parser, RLI_MAP_MALFORMED);
@@ -208,19 +217,35 @@ static void read_field_value(struct rli_map_parser *parser, const struct rli_ele
     bool repeated = parser->seen & 1U << parser->item;
 
     parser->seen |= 1U << parser->item;
-    if (repeated || (parser->item >= FIELD_EPOCH && number < 0))
+    if (repeated || ((parser->item == FIELD_EPOCH || parser->item == FIELD_OTHERS) && number < 0))
         fail(parser, RLI_MAP_MALFORMED);
     else if (parser->item == FIELD_IP)
         read_host(parser, element);
     else if (parser->item == FIELD_PORT)
         read_port(parser, element);
+    else if (parser->item == FIELD_RUN) /* An id of another form counts as unknown. */
+        (void)copy_text(parser->list ? parser->primary.id : parser->primary.run, RLI_NODE_ID, element, "-_");
+    else if (parser->item == FIELD_FLAGS)
+        parser->down = text_contains(element, "s_down");
+    else if (parser->item == FIELD_FAILOVER)
+        parser->promoting = text_contains(element, "reconf") || text_contains(element, "update_config");
     else if (parser->item == FIELD_EPOCH)
         parser->primary.epoch = (uint64_t)number;
-    else
+    else if (parser->item == FIELD_OTHERS)
         parser->other_sentinels = number < UINT16_MAX ? (uint32_t)number : UINT16_MAX;
+    else
+        parser->silent_ms = number;
 }
 
-static void finish_sentinel(struct rli_map_parser *parser)
+static void read_field(struct rli_map_parser *parser, const struct rli_element *element)
+{
+    if (element->index % 2 == 0)
+        read_field_name(parser, element);
+    else
+        read_field_value(parser, element);
+}
+
+static void finish_primary(struct rli_map_parser *parser)
 {
     parser->first = 0;
     parser->last = RLI_SLOTS - 1;
@@ -230,7 +255,57 @@ static void finish_sentinel(struct rli_map_parser *parser)
         fail(parser, RLI_MAP_MALFORMED);
 }
 
-/* ---- Either reply ---- */
+/* Adds the Sentinel whose fields have been read, if it has an address and an id, and gets ready for the next. */
+static void finish_known_sentinel(struct rli_map_parser *parser)
+{
+    struct rli_sentinel_list *list = parser->list;
+    struct rli_known_sentinel *oldest = list->known;
+    struct rli_known_sentinel found = {
+        .server = parser->primary, .silent_ms = parser->silent_ms, .down = parser->down || parser->silent_ms > THREE_HELLOS_MS};
+
+    parser->primary = (struct rli_primary){.source_scope = parser->source.scope};
+    parser->seen = 0;
+    parser->silent_ms = 0;
+    parser->down = false;
+    if (!found.server.host[0] || !found.server.port || !found.server.id[0])
+        return;
+    if (list->count < RLI_MAX_KNOWN_SENTINELS) {
+        list->known[list->count++] = found;
+        return;
+    }
+    for (uint32_t i = 1; i < list->count; i++)
+        if (list->known[i].silent_ms > oldest->silent_ms)
+            oldest = &list->known[i];
+    if (found.silent_ms < oldest->silent_ms)
+        *oldest = found;
+}
+
+/* The codec may take so short a reply without the parser. Either way it has joined the two texts by ':'. */
+static void finish_address(struct rli_map_parser *parser, const struct rli_reply *reply)
+{
+    const char *colon = reply->elements == 2 ? strrchr(reply->text, ':') : NULL;
+
+    if (!colon) {
+        fail(parser, RLI_MAP_MALFORMED);
+        return;
+    }
+    read_host(parser, &(struct rli_element){.type = RLI_ELEMENT_TEXT, .number = colon - reply->text, .text = reply->text});
+    read_port(parser, &(struct rli_element){.type = RLI_ELEMENT_TEXT, .number = (int64_t)strlen(colon + 1), .text = colon + 1});
+    parser->last = RLI_SLOTS - 1;
+    add_range(parser);
+}
+
+static void read_sentinel_element(struct rli_map_parser *parser, const struct rli_element *element)
+{
+    if (parser->list && element->depth == 1) {
+        require_array(parser, element, 0);
+        finish_known_sentinel(parser);
+    } else if (parser->command != RLI_SENTINEL_ADDRESS && element->depth == (parser->list ? 2U : 1U)) {
+        read_field(parser, element);
+    }
+}
+
+/* ---- Any reply ---- */
 
 void rli_map_parser_begin(struct rli_map_parser *parser, enum rli_map_command command, struct rli_map_source source,
                           struct rli_slot_map *map)
@@ -250,22 +325,24 @@ void rli_map_parser_element(struct rli_map_parser *parser, const struct rli_elem
         return;
     if (parser->command == RLI_CLUSTER_SLOTS)
         read_cluster_element(parser, element);
-    else if (element->depth == 1 && element->index % 2 == 0)
-        read_field_name(parser, element);
-    else if (element->depth == 1)
-        read_field_value(parser, element);
+    else
+        read_sentinel_element(parser, element);
 }
 
 enum rli_map_status rli_map_parser_end(struct rli_map_parser *parser, const struct rli_reply *reply)
 {
     if (reply->type == RLI_ERROR)
         parser->status = RLI_MAP_REFUSED;
+    else if (reply->type == RLI_ARRAY && parser->command == RLI_SENTINEL_ADDRESS)
+        finish_address(parser, reply);
     else if (reply->type != RLI_ARRAY || (reply->elements > 0 && !parser->started))
         parser->status = RLI_MAP_MALFORMED;
     else if (parser->status == RLI_MAP_OK && parser->command == RLI_CLUSTER_SLOTS)
         finish_cluster(parser);
+    else if (parser->status == RLI_MAP_OK && parser->list)
+        finish_known_sentinel(parser);
     else if (parser->status == RLI_MAP_OK)
-        finish_sentinel(parser);
+        finish_primary(parser);
     if (parser->status != RLI_MAP_OK)
         rli_slot_map_clear(parser->map);
     return parser->status;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* map_parser.h - reads the reply to CLUSTER SLOTS or SENTINEL MASTER into a slot map, within the limits of T9. Pure.
+/* map_parser.h - reads the replies that name primaries into a slot map, and that of SENTINEL SENTINELS into a list, within the
+ * limits of T9. Pure.
  *
  * These replies are nested and may be large, so the codec passes their elements to the parser as they arrive:
  *
@@ -18,7 +19,7 @@ struct rli_reply;
 
 enum { RLI_MAX_MAP_BYTES = 4 * 1024 * 1024 };
 
-enum rli_map_command { RLI_CLUSTER_SLOTS, RLI_SENTINEL_MASTER };
+enum rli_map_command { RLI_CLUSTER_SLOTS, RLI_SENTINEL_MASTER, RLI_SENTINEL_ADDRESS, RLI_SENTINEL_SENTINELS };
 
 enum rli_map_status {
     RLI_MAP_OK,
@@ -37,11 +38,27 @@ struct rli_map_source { /* the server that is asked */
     uint8_t scope; /* enum rli_scope of the address that the connection reached */
 };
 
+struct rli_known_sentinel {
+    struct rli_primary server; /* This has its address and id. */
+    int64_t silent_ms;         /* This is the age of its last hello message. */
+    bool down;                 /* It is flagged as down, or has missed three hello messages. */
+};
+
+/* A Sentinel never forgets another, so the list keeps only those that it has heard from last. */
+enum { RLI_MAX_KNOWN_SENTINELS = 16 };
+struct rli_sentinel_list {
+    struct rli_known_sentinel known[RLI_MAX_KNOWN_SENTINELS];
+    uint32_t count;
+};
+
 struct rli_map_parser {
     struct rli_slot_map *map;
     struct rli_map_source source;
     enum rli_map_command command;
     uint32_t other_sentinels; /* result of SENTINEL MASTER: how many others this Sentinel knows */
+    bool promoting;           /* result of SENTINEL MASTER: the epoch is already the new primary's, but the address is not (T15) */
+    /* This receives the result of SENTINEL SENTINELS. The caller empties it, and sets it after rli_map_parser_begin. */
+    struct rli_sentinel_list *list;
     /* This takes the elements of a reply that is no map. A parser that has it is neither begun nor ended. */
     void (*on_element)(struct rli_map_parser *parser, const struct rli_element *element);
 
@@ -52,6 +69,8 @@ struct rli_map_parser {
     uint32_t seen; /* fields read, as bits */
     uint16_t first, last;
     struct rli_primary primary;
+    int64_t silent_ms;
+    bool down;
 };
 
 /* Empties *map, which receives the result. */

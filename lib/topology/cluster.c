@@ -3,6 +3,7 @@
  * of the primaries. Each shard has a canary of its own, in one of its slots (T10). */
 #include "proto/hash_slot.h"
 #include "topology/discovery.h"
+#include "topology/search.h"
 
 #include <stdio.h>
 
@@ -62,7 +63,11 @@ static const char *refuses_key(const char *key, size_t key_len)
 static bool open_cluster(struct rli_voter *voter)
 {
     static const struct rli_discovery_rules rules = {
-        .poll = {.reply = RLI_CLUSTER_SLOTS, .build = build_poll, .asks_primaries = true, .noun = "cluster nodes"},
+        .poll = {.reply = RLI_CLUSTER_SLOTS,
+                 .build = build_poll,
+                 .search = rli_search_cluster,
+                 .asks_primaries = true,
+                 .noun = "cluster nodes"},
         .slot_of = rli_hash_slot,
         .name_canary = rli_cluster_name_canary,
     };

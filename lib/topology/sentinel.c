@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* sentinel.c - the topology of a redis+sentinel:// URL: one primary, named by the majority of the URL's
+/* sentinel.c - the topology of a redis+sentinel:// URL: one primary, named by the majority of its
  * Sentinels. Its canary includes their epoch, because they can return to a primary that never noticed
  * that it was replaced (T5). */
 #include "topology/discovery.h"
+#include "topology/search.h"
 
 static void build_poll(const struct rli_url *url, struct rli_command *ret)
 {
@@ -20,7 +21,7 @@ static bool name_canary(const struct rli_env *env, const struct rli_slot_map *ma
 static bool open_service(struct rli_voter *voter)
 {
     static const struct rli_discovery_rules rules = {
-        .poll = {.reply = RLI_SENTINEL_MASTER, .build = build_poll, .noun = "Sentinels"},
+        .poll = {.reply = RLI_SENTINEL_MASTER, .build = build_poll, .search = rli_search_sentinels, .noun = "Sentinels"},
         .name_canary = name_canary,
         .has_epochs = true,
     };

@@ -16,6 +16,7 @@ struct addressed_node {
     struct rli_node node; /* first */
     struct rli_url url;   /* borrows the credentials from the voter's */
     char host[RLI_ENDPOINT], shown[RLI_ENDPOINT];
+    struct rli_address pinned;
 };
 
 /* All servers look new, and nobody wants a lock: nothing is written (R3). */
@@ -210,6 +211,10 @@ struct rli_node *rli_servers_add_at(struct rli_voter *voter, const struct rli_en
                                   .shown = added->shown,
                                   .db = role == RLI_ROLE_PRIMARY ? voter->url->db : 0,
                                   .tls = voter->url->tls};
+    if (endpoint->pinned) {
+        added->pinned = *endpoint->pinned;
+        added->url.pinned = &added->pinned;
+    }
     rli_url_endpoint(&added->url, added->shown);
     node->url = &added->url;
     node->serial = ++voter->servers->last_serial;

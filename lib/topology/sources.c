@@ -5,8 +5,10 @@
  * majority is younger than that poll's start. T2 and T3 rest on this. */
 #include "topology/sources.h"
 
+#include "env/log.h"
 #include "os/sock_scope.h"
 #include "proto/answer.h"
+#include "topology/census.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -15,6 +17,7 @@
 #include <strings.h>
 
 static const rli_span poll_spacing = 50 * RLI_MS;
+static const rli_span search_spacing = 1000 * RLI_MS; /* of searches for a missing Sentinel, and of a seed's reconnects */
 enum { MAX_SOURCES = RLI_MAX_PRIMARIES + RLI_MAX_URL_HOSTS, ALWAYS_COUNTED = RLI_MAX_URL_HOSTS };
 _Static_assert((int)MAX_SOURCES <= (int)RLI_MAX_ANSWERS, "every source can be tallied");
 
@@ -23,6 +26,12 @@ static const struct rli_sink source_sink;
 static rli_span node_timeout(const struct rli_sources *sources)
 {
     return sources->voter->servers->env->terms.node_timeout;
+}
+
+/* Returns the N of ?sentinels=N, or 0. */
+static uint32_t to_discover(const struct rli_sources *sources)
+{
+    return sources->voter->url->sentinels;
 }
 
 /* ---- The list of sources --------------------------------------------------------------------- */
@@ -36,50 +45,76 @@ static struct rli_source **bucket_of(struct rli_sources *sources, const char *ho
     return &sources->by_address[hash % RLI_SOURCE_BUCKETS];
 }
 
-/* `announced` is NULL for a host of the URL. Returns NULL if there is no memory or room. */
-static struct rli_source *add(struct rli_sources *sources, const char *host, uint16_t port, const struct rli_primary *announced)
+static void free_source(struct rli_source *source)
+{
+    if (source->queries)
+        rli_slot_map_free(&source->queries->promoted);
+    rli_free(source->queries);
+    rli_slot_map_free(&source->answer);
+    rli_free(source);
+}
+
+/* Returns NULL if there is no memory or room. */
+static struct rli_source *add(struct rli_sources *sources, struct rli_endpoint endpoint)
 {
     struct rli_source *source = sources->count < MAX_SOURCES ? rli_calloc(sizeof *source) : NULL;
     struct rli_source **link = &sources->first;
-    struct rli_endpoint endpoint = {.host = host,
-                                    .port = port,
-                                    .source_scope = announced ? announced->source_scope : 0,
-                                    .sentinel = !sources->rules->asks_primaries};
 
+    endpoint.sentinel = !sources->rules->asks_primaries;
     if (!source)
         return NULL;
-    source->node = rli_servers_add_at(sources->voter, &endpoint, RLI_ROLE_SOURCE);
+    if (!endpoint.sentinel || (source->queries = rli_calloc(sizeof *source->queries)))
+        source->node = rli_servers_add_at(sources->voter, &endpoint, RLI_ROLE_SOURCE);
     if (!source->node) {
-        rli_free(source);
+        free_source(source);
         return NULL;
     }
-    source->listed = !announced;
     source->node->sink = &source_sink;
     source->node->owner = sources;
     source->node->parser = &source->parser;
     while (*link)
         link = &(*link)->next;
     *link = source;
-    link = bucket_of(sources, source->node->url->host, port);
+    link = bucket_of(sources, endpoint.host, endpoint.port);
     source->next_in_bucket = *link;
     *link = source;
     sources->count++;
     return source;
 }
 
-static void free_source(struct rli_source *source)
+static bool has_host(const struct rli_source *source, const char *host, uint16_t port)
 {
-    rli_slot_map_free(&source->answer);
-    rli_free(source);
+    return source->node->url->port == port && strcasecmp(source->node->url->host, host) == 0;
 }
 
 static struct rli_source *find(struct rli_sources *sources, const struct rli_primary *primary)
 {
     struct rli_source *source = *bucket_of(sources, primary->host, primary->port);
 
-    while (source && (source->node->url->port != primary->port || strcasecmp(source->node->url->host, primary->host) != 0))
+    while (source && (source->node->url->pinned || !has_host(source, primary->host, primary->port)))
         source = source->next_in_bucket;
     return source;
+}
+
+struct rli_source *rli_sources_announced(struct rli_sources *sources, const struct rli_primary *server)
+{
+    struct rli_source *source = find(sources, server);
+
+    if (source || !server->port)
+        return source;
+    return add(sources, (struct rli_endpoint){.host = server->host, .port = server->port, .source_scope = server->source_scope});
+}
+
+/* The source keeps the seed's name, which its certificate is checked against. */
+struct rli_source *rli_sources_at_address(struct rli_sources *sources, const struct rli_source *seed,
+                                          const struct rli_address *address)
+{
+    const struct rli_url *url = seed->node->url;
+    struct rli_source *source = *bucket_of(sources, url->host, url->port);
+
+    while (source && !(source->node->url->pinned && rli_address_equal(source->node->url->pinned, address)))
+        source = source->next_in_bucket;
+    return source ? source : add(sources, (struct rli_endpoint){.host = url->host, .port = url->port, .pinned = address});
 }
 
 static void remove_from_bucket(struct rli_sources *sources, const struct rli_source *source)
@@ -110,9 +145,14 @@ static void drop_unnamed(struct rli_sources *sources, rli_instant now)
 bool rli_sources_init(struct rli_sources *sources, struct rli_voter *voter, const struct rli_poll_rules *rules)
 {
     *sources = (struct rli_sources){.voter = voter, .rules = rules, .started = RLI_GONE, .majority_started = RLI_GONE};
-    for (uint32_t i = 0; i < voter->url->host_count; i++)
-        if (!add(sources, voter->url->hosts[i].host, voter->url->hosts[i].port, NULL))
+    for (uint32_t i = 0; i < voter->url->host_count; i++) {
+        struct rli_source *source =
+            add(sources, (struct rli_endpoint){.host = voter->url->hosts[i].host, .port = voter->url->hosts[i].port});
+
+        if (!source)
             return false;
+        source->listed = true;
+    }
     return true;
 }
 
@@ -130,6 +170,8 @@ void rli_sources_free(struct rli_sources *sources)
         unqueue(source->node, &source->request);
         unqueue(source->node, &source->id_request);
         unqueue(source->node, &source->aside);
+        for (int i = 0; source->queries && i < RLI_SENTINEL_QUERIES; i++)
+            unqueue(source->node, &source->queries->requests[i]);
         free_source(source);
     }
     rli_slot_map_free(&sources->majority);
@@ -214,6 +256,7 @@ static void note_failure(struct rli_sources *sources, struct rli_source *source,
     struct rli_failure *kept = &sources->failure, failure;
 
     source->done_in = sources->poll;
+    source->member = false;
     if (why->denied)
         source->denied_in = sources->poll;
     if (kept->denied || (kept->outcome == RL_NODE_ERROR && !why->denied))
@@ -224,7 +267,7 @@ static void note_failure(struct rli_sources *sources, struct rli_source *source,
 }
 
 /* A source that still owes an earlier poll its answer is asked again when that has come. */
-static void ask(struct rli_sources *sources, struct rli_source *source, rli_instant now)
+void rli_sources_ask(struct rli_sources *sources, struct rli_source *source, rli_instant now)
 {
     struct rli_answer why = rli_answer_lost(RL_NODE_UNREACHABLE, ENOMEM);
     struct rli_request *request = &source->request;
@@ -242,11 +285,8 @@ static void ask(struct rli_sources *sources, struct rli_source *source, rli_inst
 static void ask_primaries(struct rli_sources *sources, const struct rli_slot_map *map, rli_instant now)
 {
     for (uint32_t i = 0; i < map->primary_count; i++) {
-        const struct rli_primary *primary = &map->primaries[i];
-        struct rli_source *source = find(sources, primary);
+        struct rli_source *source = rli_sources_announced(sources, &map->primaries[i]);
 
-        if (!source && primary->port)
-            source = add(sources, primary->host, primary->port, primary);
         if (!source)
             continue;
         if (!source->announced) {
@@ -254,16 +294,44 @@ static void ask_primaries(struct rli_sources *sources, const struct rli_slot_map
             if (source->answered_in == sources->poll)
                 identify(source);
         }
-        ask(sources, source, now);
+        rli_sources_ask(sources, source, now);
     }
+}
+
+/* Might a new connection to this host of the URL reach a more useful server? Its name may have other addresses by now, and a load
+ * balancer may choose another. */
+static bool is_worth_reconnecting(const struct rli_sources *sources, const struct rli_source *source, rli_instant now)
+{
+    if (source->named_in == sources->poll || now < rli_add(source->node->begun, search_spacing))
+        return false;
+    if (to_discover(sources))
+        return sources->stranded || !source->member;
+    return sources->stranded && !source->member && !source->answer.self;
 }
 
 static void ask_listed(struct rli_sources *sources, rli_instant now)
 {
     sources->seeded = true;
+    sources->seeded_at = now;
+    for (struct rli_source *source = sources->first; source && source->listed; source = source->next) {
+        if (is_worth_reconnecting(sources, source, now))
+            rli_node_move_on(source->node);
+        rli_sources_ask(sources, source, now);
+    }
+}
+
+/* While all N Sentinels answer, nobody else is asked. */
+static void ask_discovered(struct rli_sources *sources, rli_instant now)
+{
+    uint32_t members = 0;
+
+    for (const struct rli_source *source = sources->first; source; source = source->next)
+        members += source->member;
+    if (!members || sources->stranded || (members < to_discover(sources) && now >= rli_add(sources->seeded_at, search_spacing)))
+        ask_listed(sources, now);
     for (struct rli_source *source = sources->first; source; source = source->next)
-        if (source->listed)
-            ask(sources, source, now);
+        if (source->member)
+            rli_sources_ask(sources, source, now);
 }
 
 static void start(struct rli_sources *sources, rli_instant now)
@@ -274,6 +342,7 @@ static void start(struct rli_sources *sources, rli_instant now)
     if (sources->tally.served < RLI_SLOTS && now < rli_add(sources->started, RLI_POLL_VALIDITY))
         rli_sources_explain(sources, &sources->previous);
     drop_unnamed(sources, now);
+    sources->stranded = sources->poll && !sources->tally.served;
     sources->poll++;
     sources->voter->counts.polls++;
     sources->started = now;
@@ -284,8 +353,11 @@ static void start(struct rli_sources *sources, rli_instant now)
     sources->failure = (struct rli_failure){0};
     if (sources->rules->asks_primaries)
         ask_primaries(sources, sources->known, now);
-    if (!knows_primaries)
+    if (to_discover(sources))
+        ask_discovered(sources, now);
+    else if (!knows_primaries)
         ask_listed(sources, now);
+    sources->rules->search(sources, now);
 }
 
 static bool awaits_answer(const struct rli_sources *sources)
@@ -294,6 +366,12 @@ static bool awaits_answer(const struct rli_sources *sources)
         if (source->named_in == sources->poll && source->done_in != sources->poll)
             return true;
     return false;
+}
+
+/* Could the answers that are on their way show more Sentinels than the URL allows (T14)? */
+static bool may_find_surplus(const struct rli_sources *sources)
+{
+    return to_discover(sources) && rli_census_take(sources->first, sources->poll, sources->started).possible > to_discover(sources);
 }
 
 /* When an undecided poll ends. Once most sources have answered, asking them again is more promising than waiting for one that is
@@ -308,7 +386,8 @@ static rli_instant ends_at(const struct rli_sources *sources)
     for (const struct rli_source *source = sources->first; source; source = source->next)
         if (source->named_in == sources->poll)
             slowest = rli_max(slowest, source->latency);
-    return rli_add(sources->started, rli_min(poll_spacing + 2 * slowest, node_timeout(sources)));
+    rli_span patience = rli_max(poll_spacing + 2 * slowest, may_find_surplus(sources) ? node_timeout(sources) / 2 : 0);
+    return rli_add(sources->started, rli_min(patience, node_timeout(sources)));
 }
 
 rli_instant rli_sources_deadline(const struct rli_sources *sources)
@@ -361,9 +440,11 @@ bool rli_sources_send(struct rli_sources *sources, const struct rli_primary *pri
 static bool count_answers(struct rli_sources *sources, struct rli_tally *ret)
 {
     const struct rli_slot_map *answers[MAX_SOURCES];
-    uint32_t count = 0, sentinels = sources->rules->asks_primaries ? 0 : sources->voter->url->host_count;
+    uint32_t count = 0, sentinels = sources->rules->asks_primaries ? 0 : rli_url_sentinel_count(sources->voter->url);
 
-    for (const struct rli_source *source = sources->first; source; source = source->next)
+    if (to_discover(sources))
+        count = rli_census_votes(sources->first, sources->poll, sentinels, answers);
+    for (const struct rli_source *source = sources->first; source && !to_discover(sources); source = source->next)
         if (source->answered_in == sources->poll)
             answers[count++] = &source->answer;
     return rli_slot_map_tally(&sources->scratch, answers, count, sentinels, ret);
@@ -394,8 +475,10 @@ static bool tally(struct rli_sources *sources, bool last)
 
     if (!count_answers(sources, &sources->tally))
         rli_failure_note(&sources->failure, RL_NODE_UNREACHABLE, ENOMEM, NULL, 0);
-    /* A cluster that seems to have shrunk may be one node's mistake: the others are heard first. */
-    sources->untallied = !last && sources->rules->asks_primaries && sources->tally.sources < sources->known->primary_count;
+    /* The others are heard first if a cluster seems to have shrunk, which may be one node's mistake; if they may decide between two
+     * addresses of the primary; or if they may be too many. */
+    sources->untallied = !last && (sources->rules->asks_primaries ? sources->tally.sources < sources->known->primary_count
+                                                                  : sources->tally.mixed || may_find_surplus(sources));
     if (sources->untallied)
         sources->tally.served = sources->tally.confirmed = 0;
     if (!sources->tally.served)
@@ -410,15 +493,20 @@ struct rli_poll_news rli_sources_advance(struct rli_sources *sources, bool for_c
 {
     struct rli_poll_news news = {0};
     const uint32_t *decided = for_canary ? &sources->tally.confirmed : &sources->tally.served;
-    bool late = now >= ends_at(sources);
 
+    if (sources->running)
+        sources->rules->search(sources, now);
+    bool late = now >= ends_at(sources);
     if (sources->untallied && *decided < RLI_SLOTS &&
         (is_count_due(sources) || (late && sources->running) || !awaits_answer(sources)))
         news.majority = tally(sources, late || !awaits_answer(sources));
     if (!sources->running)
         return news;
-    if (!sources->tally.served && !sources->seeded && !awaits_answer(sources))
+    if (!sources->tally.served && !awaits_answer(sources)) {
+        sources->stranded = true;
         ask_listed(sources, now);
+        sources->rules->search(sources, now);
+    }
     if (*decided < RLI_SLOTS && !late && awaits_answer(sources))
         return news;
     sources->running = false;
@@ -454,17 +542,20 @@ bool rli_sources_survey(struct rli_sources *sources, rli_instant since, struct r
     for (const struct rli_source *source = sources->first; source; source = source->next)
         if (source->answered_in == sources->poll && source->parser.other_sentinels >= ret->sentinels)
             ret->sentinels = source->parser.other_sentinels + 1;
+    if (to_discover(sources)) /* They also know those that have been replaced. */
+        ret->sentinels = rli_census_take(sources->first, sources->poll, sources->started).ids;
     return !sources->running && !awaits_answer(sources);
 }
 
 /* Do the refusals alone rule out a majority? Otherwise the poll has failed because of an outage, which may pass. While a cluster's
- * primaries are not known, most of its seeds must refuse. */
+ * primaries are not known, or no Sentinel has been discovered, most of the seeds must refuse. */
 static bool is_denied(const struct rli_sources *sources, uint32_t all, bool knows_sources)
 {
     uint32_t refusals = 0;
 
     for (const struct rli_source *source = sources->first; source; source = source->next) {
-        bool counts = knows_sources && sources->rules->asks_primaries ? source->announced : source->listed;
+        bool counts =
+            knows_sources && (sources->rules->asks_primaries || to_discover(sources)) ? source->announced : source->listed;
         refusals += counts && source->denied_in == sources->poll;
     }
     return knows_sources ? 2 * refusals >= all : 2 * refusals > all;
@@ -505,10 +596,10 @@ void rli_sources_explain(const struct rli_sources *sources, struct rli_failure *
     }
     if (!all && sources->known->primary_count > 1)
         all = sources->known->primary_count;
-    bool knows_sources = all || !sources->rules->asks_primaries;
+    bool knows_sources = to_discover(sources) ? answered > 0 : all || !sources->rules->asks_primaries;
     if (!all)
-        all = sources->voter->url->host_count;
-    bool denied = is_denied(sources, all, knows_sources);
+        all = rli_url_sentinel_count(sources->voter->url);
+    bool denied = is_denied(sources, knows_sources ? all : sources->voter->url->host_count, knows_sources);
     struct rli_failure failure = find_failure(sources);
 
     if (rli_servers_are_full(sources->voter->servers))
@@ -518,7 +609,7 @@ void rli_sources_explain(const struct rli_sources *sources, struct rli_failure *
     else if (seed && 2 * answered <= all)
         snprintf(count, sizeof count, "the seed %s replied, but %u of %u %s answered at their announced addresses", seed, answered,
                  all, sources->rules->noun);
-    else
+    else if (!to_discover(sources) || !rli_census_explain(sources->first, sources->poll, all, count, sizeof count))
         snprintf(count, sizeof count, "%u of %u %s answered", answered, all, sources->rules->noun);
     int length = snprintf(words, sizeof words, "%s%s%s%s%.*s", limit, count,
                           2 * answered > all ? ", but no majority names a reachable primary" : "", failure.words_len ? "; " : "",
@@ -542,18 +633,20 @@ static bool build(const struct rli_request *request, struct rli_command *ret)
 
 static void sent(struct rli_request *request, rli_instant now)
 {
-    const struct rli_node *node = request->route;
+    struct rli_node *node = request->route;
     const struct rli_sources *sources = node->owner;
     struct rli_source *source = request->owner;
     struct rli_map_source origin = {
         .host = node->url->host, .port = node->url->port, .scope = (uint8_t)rli_address_scope(&node->worked)};
 
-    if (sources->rules->asks_primaries)
-        ask_for_id(source, now);
     request->deadline = rli_add(now, node_timeout(sources));
     source->sent_in = sources->poll;
     source->answered_in = 0;
     rli_map_parser_begin(&source->parser, sources->rules->reply, origin, &source->answer);
+    if (source->queries)
+        rli_sentinel_query(source->queries, node, sources->voter->url, &source->parser, sources->seeded, now);
+    else
+        ask_for_id(source, now);
 }
 
 static struct rli_answer bad_answer(enum rli_map_status status, const struct rli_reply *reply, rli_instant sent_at)
@@ -567,32 +660,100 @@ static struct rli_answer bad_answer(enum rli_map_status status, const struct rli
     return why;
 }
 
+/* The URL's quorum must stay that of earlier releases, so a URL that lacks Sentinels is only reported. */
+static void tell_of_unlisted(struct rli_sources *sources, uint32_t known, rli_instant now)
+{
+    const struct rli_url *url = sources->voter->url;
+    char name[RLI_ENDPOINT];
+
+    if (url->sentinels || known <= url->host_count || sources->told_unlisted)
+        return;
+    rl_log_record *record = rli_log(sources->voter->servers->env, RL_LOG_UNLISTED_SENTINELS, now);
+    if (!record)
+        return;
+    sources->told_unlisted = true;
+    rli_url_endpoint(url, name);
+    rli_log_name(record, name, strlen(name));
+    record->sentinels = known;
+    record->sentinels_listed = url->host_count;
+}
+
+/* Reviews the valid answer of a Sentinel. If it is incomplete, *ret says why. */
+static enum rli_sentinel_answer review(struct rli_sources *sources, struct rli_source *source, struct rli_answer *ret,
+                                       rli_instant now)
+{
+    static const char stranger[] = "this is not the Sentinel that was announced at this address";
+    struct rli_sentinel_queries *queries = source->queries;
+    enum rli_sentinel_answer state = rli_sentinel_complete(queries, sources->voter->url);
+
+    tell_of_unlisted(sources, source->parser.other_sentinels + 1, now);
+    if (queries->refusal.outcome)
+        *ret = rli_failure_answer(&queries->refusal);
+    if (!to_discover(sources)) {
+        source->member = true;
+    } else if (queries->id[0] && !rli_census_admit(sources->first, source, sources->poll)) {
+        *ret = (struct rli_answer){.outcome = RL_NODE_ERROR, .text = stranger, .text_len = sizeof stranger - 1};
+        return RLI_ANSWER_INCOMPLETE;
+    }
+    return state;
+}
+
+static void take_answer(struct rli_sources *sources, struct rli_source *source, rli_instant now)
+{
+    source->answered_in = source->done_in = sources->poll;
+    source->moves = 0;
+    sources->untallied = true;
+    if (sources->rules->asks_primaries)
+        ask_primaries(sources, &source->answer, now);
+    if (to_discover(sources) && rli_census_take(sources->first, sources->poll, sources->started).ids > to_discover(sources)) {
+        sources->majority_started = RLI_GONE; /* This revokes a majority that the poll has had so far (T14). */
+        sources->tally.served = sources->tally.confirmed = 0;
+    }
+    if (source->queries && source->queries->refusal.outcome && !sources->failure.outcome)
+        sources->failure = source->queries->refusal; /* It may explain why other Sentinels are missing. */
+}
+
+/* A listed Sentinel has one vote, whichever address of its name gives it. So the same poll tries each of them. */
+static void move_on(struct rli_sources *sources, struct rli_source *source, rli_instant now)
+{
+    if (sources->rules->asks_primaries || to_discover(sources) || source->moves + 1U >= source->node->address_count)
+        return;
+    source->moves++;
+    source->done_in = 0;
+    rli_node_move_on(source->node);
+    rli_sources_ask(sources, source, now);
+}
+
 static void answered(struct rli_request *request, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_sources *sources = request->route->owner;
     struct rli_source *source = request->owner;
     enum rli_map_status status = rli_map_parser_end(&source->parser, reply);
+    enum rli_sentinel_answer state = status == RLI_MAP_OK ? RLI_ANSWER_COMPLETE : RLI_ANSWER_INCOMPLETE;
+    struct rli_answer why = bad_answer(status, reply, request->sent);
 
     source->latency = rli_min(rli_until(now, source->asked), node_timeout(sources));
     if (sources->rules->asks_primaries)
         identify(source);
-    if (source->sent_in != sources->poll) {
+    else if (status == RLI_MAP_OK)
+        state = review(sources, source, &why, now);
+    if (source->sent_in != sources->poll || state == RLI_ANSWER_ASK_AGAIN) {
         if (sources->running && source->named_in == sources->poll)
-            ask(sources, source, now);
-    } else if (status != RLI_MAP_OK) {
-        struct rli_answer why = bad_answer(status, reply, request->sent);
-        note_failure(sources, source, &why);
+            rli_sources_ask(sources, source, now);
+    } else if (state == RLI_ANSWER_COMPLETE) {
+        take_answer(sources, source, now);
     } else {
-        source->answered_in = source->done_in = sources->poll;
-        sources->untallied = true;
-        if (sources->rules->asks_primaries)
-            ask_primaries(sources, &source->answer, now);
+        note_failure(sources, source, &why);
+        if (status != RLI_MAP_OK)
+            move_on(sources, source, now);
     }
     sources->heard(sources, now);
 }
 
 static void lost(struct rli_request *request, const struct rli_answer *why, rli_instant now)
 {
+    if (request->on_reply) /* This is a Sentinel's query, and the poll's request is lost with it. */
+        return;
     struct rli_sources *sources = request->route->owner;
     struct rli_source *source = request->owner;
 

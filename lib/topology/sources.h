@@ -4,8 +4,10 @@
 #ifndef RLI_SOURCES_H
 #define RLI_SOURCES_H
 
-#include "proto/map_parser.h"
+#include "topology/source.h"
 #include "topology/topology.h"
+
+struct rli_sources;
 
 /* How a topology is polled. */
 struct rli_poll_rules {
@@ -14,32 +16,9 @@ struct rli_poll_rules {
     /* The primaries are the sources, and the URL's hosts only seeds. Otherwise the URL lists the
      * sources, which have credentials of their own. */
     bool asks_primaries;
+    /* This asks further sources, if it finds any. It is called whenever a running poll may have news. */
+    void (*search)(struct rli_sources *sources, rli_instant now);
     const char *noun; /* for messages, in the plural */
-};
-
-struct rli_source {
-    struct rli_source *next;
-    struct rli_source *next_in_bucket;
-    struct rli_node *node;
-    bool listed;          /* in the URL */
-    bool announced;       /* an answer has given its address for a primary */
-    uint64_t named_in;    /* the last poll that wanted its answer */
-    uint64_t sent_in;     /* the poll during which its request was written */
-    uint64_t answered_in; /* the poll for which `answer` counts */
-    uint64_t done_in;     /* the last poll in which it answered or failed */
-    uint64_t denied_in;   /* the last poll in which it refused our credentials or the command */
-    rli_instant asked;
-    rli_span latency; /* of its last answer, connecting included; 0 after a failure */
-    struct rli_request request;
-    struct rli_map_parser parser;
-    struct rli_slot_map answer;
-
-    /* In a cluster: what the server on this connection has said to CLUSTER MYID. */
-    struct rli_request id_request;
-    char id[RLI_NODE_ID + 1]; /* "" = not known */
-    bool id_refused;
-
-    struct rli_request aside; /* see rli_sources_send */
 };
 
 enum { RLI_SOURCE_BUCKETS = 64 };
@@ -60,11 +39,15 @@ struct rli_sources {
     bool wanted;      /* another one is to follow */
     bool untallied;   /* there are new answers */
     bool seeded;      /* the URL's hosts were asked */
+    bool stranded;    /* the poll before had no majority, or this one has nobody left to wait for */
     uint32_t tallied; /* the number of answers at the last count */
     struct rli_tally tally;
     struct rli_failure failure; /* of one source that did not answer; outcome 0: none */
 
     struct rli_failure previous; /* explains the poll just before, if that left a slot without a primary */
+
+    rli_instant seeded_at; /* when the URL's hosts were last asked */
+    bool told_unlisted;    /* the log has been told that the URL lacks Sentinels */
 
     /* The majority of the last poll that had one for any slot. */
     struct rli_slot_map majority, scratch;
@@ -89,6 +72,12 @@ struct rli_poll_news {
 /* Counts the new answers, and ends the poll if it is decided or has waited long enough. `for_canary`: the poll
  * goes on until it has enough answers to write a canary on any primary (T3). */
 struct rli_poll_news rli_sources_advance(struct rli_sources *sources, bool for_canary, rli_instant now);
+
+/* These three are for `search`. A source is new or known, and NULL if there is no memory or room. */
+struct rli_source *rli_sources_announced(struct rli_sources *sources, const struct rli_primary *server);
+struct rli_source *rli_sources_at_address(struct rli_sources *sources, const struct rli_source *seed,
+                                          const struct rli_address *address);
+void rli_sources_ask(struct rli_sources *sources, struct rli_source *source, rli_instant now); /* at most once in a poll */
 
 /* Does an answer to the last poll give this very address for the primary? */
 bool rli_sources_announce(const struct rli_sources *sources, const struct rli_primary *primary);

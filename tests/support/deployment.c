@@ -71,7 +71,7 @@ static bool is_running_source(const ts_deployment *d, const ts_member *member)
 ts_server *ts_sentinel_at(const ts_deployment *d, int i)
 {
     ts_check(!d->cluster && i >= 0 && i < d->options.sentinels, "there is no Sentinel %d", i);
-    return d->members[1 + d->options.replicas + i].server;
+    return d->members[d->sentinel_members[i]].server;
 }
 
 int ts_key_slot(const char *key)
@@ -418,18 +418,20 @@ static FILE *create_file(const ts_member *member, const char *name)
     return file;
 }
 
-static void write_sentinel_config(const ts_deployment *d, const ts_member *self)
+/* With `primary`, the Sentinel has to find the other members by itself. */
+static void write_sentinel_config(const ts_deployment *d, const ts_member *self, const ts_member *primary)
 {
     const ts_deployment_options *options = &d->options;
     FILE *file = create_file(self, "sentinel.conf");
     fprintf(file, "sentinel myid %s\nsentinel announce-ip 127.0.0.1\nsentinel announce-port %d\n", self->id, self->port);
-    fprintf(file, "sentinel monitor " TS_SERVICE " 127.0.0.1 %d %d\n", d->members[0].port, options->sentinels / 2 + 1);
+    fprintf(file, "sentinel monitor " TS_SERVICE " 127.0.0.1 %d %d\n", (primary != NULL ? primary : d->members)->port,
+            options->sentinels / 2 + 1);
     fprintf(file, "sentinel down-after-milliseconds " TS_SERVICE " %lld\n", (long long)options->detection_ms);
     fprintf(file, "sentinel failover-timeout " TS_SERVICE " 4000\n");
     if (options->password != NULL) {
         fprintf(file, "sentinel auth-pass " TS_SERVICE " %s\n", options->password);
     }
-    for (const ts_member *other = d->members + 1; other < d->members + d->count; other++) {
+    for (const ts_member *other = d->members + 1; primary == NULL && other < d->members + d->count; other++) {
         if (!other->sentinel) {
             fprintf(file, "sentinel known-replica " TS_SERVICE " 127.0.0.1 %d\n", other->port);
         } else if (other != self) {
@@ -485,6 +487,9 @@ static void write_url(ts_deployment *d, int first, int count)
     if (options->sentinel_password != NULL) {
         fprintf(url, "?sentinel_password=%s", options->sentinel_password);
     }
+    if (options->discovered) {
+        fprintf(url, "%csentinels=%d", options->sentinel_password != NULL ? '&' : '?', options->sentinels);
+    }
     fclose(url);
 }
 
@@ -534,15 +539,16 @@ ts_deployment *ts_sentinel_start(const ts_deployment_options *options)
     ts_deployment *d = new_deployment(options, false);
     int data_servers = d->count;
     for (int i = 0; i < d->options.sentinels; i++) {
+        d->sentinel_members[i] = d->count;
         add_member(d, true);
     }
     register_cleanup(d);
-    write_url(d, data_servers, d->options.sentinels);
+    write_url(d, data_servers, options->discovered ? 1 : d->options.sentinels);
     launch_members(d, 0, data_servers);
     attach_replicas(d, d->members[0].server);
     ts_await_replicas(d, d->members[0].server);
     for (int i = data_servers; i < d->count; i++) {
-        write_sentinel_config(d, &d->members[i]);
+        write_sentinel_config(d, &d->members[i], NULL);
     }
     launch_members(d, data_servers, d->count);
     ts_deployment_recover(d);
@@ -723,6 +729,45 @@ void ts_deployment_reset(ts_deployment *d)
         if (is_running_data_server(&d->members[i])) {
             ts_command(d->members[i].server, "CONFIG RESETSTAT");
         }
+    }
+}
+
+/* ---- Replacing Sentinels --------------------------------------------------------------------------------------------------- */
+
+ts_server *ts_add_sentinel(ts_deployment *d, ts_server *primary)
+{
+    ts_member *added = add_member(d, true);
+    ts_cleanup_remove(added->server);
+    write_sentinel_config(d, added, ts_member_of(d, primary));
+    launch_members(d, d->count - 1, d->count);
+    return added->server;
+}
+
+ts_server *ts_replace_sentinel(ts_deployment *d, int i, ts_server *primary)
+{
+    ts_member *old = &d->members[d->sentinel_members[i]];
+    ts_server_kill(old->server);
+    old->id[0] = '\0';
+    d->sentinel_members[i] = d->count;
+    return ts_add_sentinel(d, primary);
+}
+
+static bool knows(const ts_deployment *d, ts_server *sentinel, const ts_server *other)
+{
+    const redisReply *others = ts_reply(sentinel, "SENTINEL SENTINELS " TS_SERVICE);
+    for (size_t i = 0; i < others->elements; i++) {
+        if (strcmp(others->element[i]->element[1]->str, ts_member_of(d, other)->id) == 0) { /* Its name is its id. */
+            return true;
+        }
+    }
+    return false;
+}
+
+void ts_await_sentinel(ts_deployment *d, ts_server *sentinel)
+{
+    for (int i = 0; i < d->options.sentinels; i++) {
+        ts_server *other = ts_sentinel_at(d, i);
+        AWAIT(other == sentinel || (knows(d, sentinel, other) && knows(d, other, sentinel)), "the Sentinels to meet");
     }
 }
 

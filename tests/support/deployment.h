@@ -24,6 +24,7 @@ typedef struct ts_deployment_options {
     int shards;                    /* of a cluster, with equal ranges of slots in their order; 0 = 3 */
     int sentinels;                 /* 0 = 3 */
     int64_t detection_ms;          /* down-after-milliseconds or cluster-node-timeout; 0 = 60 s, so only forced failovers happen */
+    bool discovered;               /* `url` has ?sentinels=, and only the first Sentinel as its host */
     bool routed;                   /* all traffic passes a ts_router, so that links can be cut */
     const char *password;          /* of the data servers; it is part of `url`, so use only letters and digits */
     const char *sentinel_password; /* likewise */
@@ -47,8 +48,9 @@ typedef struct ts_member {
 typedef struct ts_deployment {
     char url[768]; /* redis+sentinel://... with all Sentinels, or redis+cluster://... with the first primaries */
     bool cluster;
-    ts_deployment_options options; /* with the defaults filled in */
-    ts_router *router;             /* NULL unless routed */
+    ts_deployment_options options;        /* with the defaults filled in */
+    ts_router *router;                    /* NULL unless routed */
+    int sentinel_members[TS_MAX_MEMBERS]; /* the index in `members` of each running Sentinel */
     int count;
     ts_member members[TS_MAX_MEMBERS]; /* the first primaries, their replicas, the Sentinels, and what was added later */
 } ts_deployment;
@@ -88,6 +90,13 @@ void ts_failover_begin(ts_deployment *d, ts_server *primary, const char *mode);
 ts_server *ts_await_new_primary(ts_deployment *d, const ts_server *old, int slot);
 /* A planned failover from start to end: the replicas catch up, one is promoted, and all running sources name it. */
 ts_server *ts_failover(ts_deployment *d, ts_server *primary);
+
+/* Starts a Sentinel with a new id and port. It monitors `primary` in epoch 0, and knows no other Sentinel. */
+ts_server *ts_add_sentinel(ts_deployment *d, ts_server *primary);
+/* Kills the i-th Sentinel for good, and adds another in its place. */
+ts_server *ts_replace_sentinel(ts_deployment *d, int i, ts_server *primary);
+/* Waits until this Sentinel has heard from all others, and they have heard from it. */
+void ts_await_sentinel(ts_deployment *d, ts_server *sentinel);
 
 /* ---- Partitions, if routed ------------------------------------------------------------------------------------------------- */
 

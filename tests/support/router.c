@@ -35,7 +35,7 @@ struct order {
 /* ---- The router's process -------------------------------------------------------------------------------------------------- */
 
 struct route {
-    int listener, host, host_port;
+    int listener, port, host, host_port;
 };
 
 /* One socket of a link, and the bytes read from it that the other has not taken yet. */
@@ -172,6 +172,16 @@ static void close_finished_links(struct network *network)
 }
 
 /* Answers with 0 or an errno. */
+static struct route *find_route(struct network *network, int port)
+{
+    for (int i = 0; i < network->route_count; i++) {
+        if (network->routes[i].port == port) {
+            return &network->routes[i];
+        }
+    }
+    return NULL;
+}
+
 static void obey(struct network *network, int control)
 {
     struct order order;
@@ -179,17 +189,20 @@ static void obey(struct network *network, int control)
         _exit(0);
     }
     int error = 0;
+    struct route *route;
     if (order.what != FORWARD) {
         for (int host = 0; host < TS_MAX_HOSTS; host++) {
             ts_hosts to = (order.from >> host & 1) != 0 ? order.to : 0;
             network->blocked[host] = order.what == BLOCK ? network->blocked[host] | to : network->blocked[host] & ~to;
         }
+    } else if ((route = find_route(network, order.port)) != NULL) {
+        *route = (struct route){route->listener, order.port, order.host, order.host_port};
     } else if (network->route_count == MAX_ROUTES) {
         error = ENOSPC;
     } else {
         int listener = ts_listen(order.port, 256);
         error = listener < 0 ? errno : 0;
-        network->routes[network->route_count++] = (struct route){listener, order.host, order.host_port};
+        network->routes[network->route_count++] = (struct route){listener, order.port, order.host, order.host_port};
     }
     send(control, &error, sizeof error, MSG_NOSIGNAL);
 }

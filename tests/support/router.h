@@ -21,7 +21,7 @@ typedef struct ts_router ts_router;
 ts_router *ts_router_start(void);
 void ts_router_stop(ts_router *router); /* NULL is fine */
 
-/* Each of these takes effect before it returns. */
+/* Each of these takes effect before it returns. A port that is forwarded again leads its new connections to the new host. */
 void ts_router_forward(ts_router *router, int port, int host, int host_port);
 void ts_router_block(ts_router *router, ts_hosts from, ts_hosts to); /* in this direction only; adds to earlier blocks */
 void ts_router_unblock(ts_router *router, ts_hosts from, ts_hosts to);

@@ -83,6 +83,7 @@ static int observe(const struct options *options, rl_client *client, const char 
     settings.campaign = 0;
     int rc = rl_election_new(client, &settings, &election);
     while (!rc && !(rc = rl_election_next(election, RL_FOREVER, &event))) {
+        say_notices(client);
         if (event.kind == RL_ELECTION_LEADER_SEEN)
             print(options, "led", event.leader, NULL);
         else if (event.kind == RL_ELECTION_VACANT)

@@ -4,6 +4,8 @@
 
 #include "escape.h"
 
+#include <redlatch_log.h>
+
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -45,6 +47,16 @@ void say_if_verbose(const char *format, ...)
     va_start(values, format);
     say_line(format, values);
     va_end(values);
+}
+
+void say_notices(rl_client *client)
+{
+    rl_log_record record = {.size = sizeof record};
+
+    while (rl_client_log_read(client, &record) > 0)
+        say("warning: %s: the URL lists %u of %u Sentinels, so a failover can give a lock two holders; list them all, or add "
+            "?sentinels=%u in all clients (SENTINEL RESET forgets removed ones)",
+            record.name, record.sentinels_listed, record.sentinels, record.sentinels);
 }
 
 bool say_ask(bool yes, const char *question)

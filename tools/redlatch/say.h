@@ -28,6 +28,9 @@ extern bool say_nothing; /* -q */
 void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void say_if_verbose(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* Warns of what the client's log has recorded since the last call. */
+void say_notices(rl_client *client);
+
 /* Asks on the terminal; where there is none, or the answer is not yes, it returns false. True with --yes. */
 bool say_ask(bool yes, const char *question);
 

@@ -5,6 +5,8 @@
 #include "rotation.h"
 #include "say.h"
 
+#include <redlatch_log.h>
+
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -183,8 +185,10 @@ static int new_client(const struct options *options, rl_client **ret_client)
     }
     int rc = rl_client_new(settings.urls, &settings.options, ret_client, &at);
 
-    if (rc == RL_OK)
+    if (rc == RL_OK && (rc = rl_client_log(*ret_client, RL_MAX_NODES, RL_LOG_UNLISTED_SENTINELS)) == RL_OK)
         return 0;
+    rl_client_free(*ret_client);
+    *ret_client = NULL;
     int fault = rl_find_fault(settings.urls, &settings.options, NULL, NULL);
     const char *file = file_at_fault(fault), *why = fault ? rl_strfault(fault) : rl_last_error();
     if (file)

@@ -138,6 +138,7 @@ static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_r
     do {
         request->wait_ms = wait_ms;
         rc = rl_acquire_with(client, request, report, ret_lock);
+        say_notices(client);
         if (wait_ms > 0)
             wait_ms = end > now_ms() + 1 ? end - now_ms() : 0;
     } while (rc == RL_E_AUTH && rotation_happened());

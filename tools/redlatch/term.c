@@ -34,6 +34,7 @@ static int campaign(const struct run *run, struct lease *lease, rl_report *repor
 
     for (;;) {
         int rc = rl_election_next(lease->election, timeout_ms, &event);
+        say_notices(lease->client);
         if (rc == RL_BUSY) {
             rc = find_cause(run, lease->client, report, &permanent);
             if (permanent)

@@ -16,6 +16,7 @@
  *   --steps   1, with --forget: clocks of servers are put forward, too, each time when all clients have got to know them. So no client is killed
  *
  *   --sentinel, --cluster   the servers are a Sentinel service or a cluster, and the faults are those of topology.h. --forget=2 applies
+ *   --sentinel=2   the clients discover the Sentinels (?sentinels=3), which are also replaced at new addresses
  *   --faults  with those: 0 all, 1 partitions; in a cluster also 2 moving slots, 3 atomic migrations, 4 shards that come and go
  *
  * Else every server keeps what it was told (appendfsync always), so that none forgets a lock. Exit: 0, or 1 with what was found. */
@@ -370,11 +371,12 @@ static bool recovers(struct storm *storm, uint64_t least)
     }
 }
 
-static bool run_topology(struct storm *storm, bool cluster, enum topology_faults faults, int64_t seconds, uint64_t least)
+static bool run_topology(struct storm *storm, int64_t sentinel, enum topology_faults faults, int64_t seconds, uint64_t least)
 {
-    struct topology_storm servers = {.log = storm->log, .faults = faults, .pass_time = disturb_clients, .arg = storm};
+    struct topology_storm servers = {
+        .log = storm->log, .faults = faults, .discovered = sentinel == 2, .pass_time = disturb_clients, .arg = storm};
     storm->log->slow = true;
-    topology_start(&servers, cluster);
+    topology_start(&servers, !sentinel);
     storm->urls = servers.d->url;
     for (int i = 0; i < storm->clients; i++)
         start_client(storm, i);
@@ -433,7 +435,7 @@ int main(int argc, char **argv)
     printf("seed %" PRId64 ", %" PRId64 " s, %d clients\n", seed, seconds, storm.clients);
     fflush(stdout);
     bool ok = sentinel || cluster
-                  ? run_topology(&storm, !sentinel, (enum topology_faults)faults, seconds, (uint64_t)least)
+                  ? run_topology(&storm, sentinel, (enum topology_faults)faults, seconds, (uint64_t)least)
                   : run(&storm, servers < 1 || servers > STORM_SERVERS ? STORM_SERVERS : (int)servers, seconds, (uint64_t)least);
     printf("%s\n", !ok          ? "FAILED"
                    : storm.wipe ? "tokens rise, whatever is forgotten"

@@ -9,10 +9,11 @@
 #include "client.h"
 
 #include "../../support/check.h"
+#include "../../support/net.h"
 
 #include <stdio.h>
 
-enum counter { PARTITIONS, CRASHES, RESTARTS, PAUSES, PLANNED, NEW_PRIMARIES, MOVES, SHARDS };
+enum counter { PARTITIONS, CRASHES, RESTARTS, PAUSES, PLANNED, NEW_PRIMARIES, MOVES, SHARDS, REPLACEMENTS };
 enum { MOVING_SLOTS = STORM_NAMES + 4 };
 
 static int draw(struct topology_storm *storm, int bound)
@@ -113,6 +114,61 @@ static void fail_over(struct topology_storm *storm)
     pass(storm, 500, 7000);
 }
 
+/* ---- Replacing Sentinels --------------------------------------------------------------------------------------------------- */
+
+/* Each seed leads to any of the Sentinels, so that some are reached twice and others only by their announced addresses. */
+static void balance_seeds(struct topology_storm *storm)
+{
+    ts_deployment *d = storm->d;
+    for (int i = 0; i < TOPOLOGY_SEEDS; i++) {
+        ts_server *sentinel = ts_sentinel_at(d, draw(storm, d->options.sentinels));
+        ts_router_forward(d->router, storm->seed_ports[i], __builtin_ctz(ts_host(d, sentinel)),
+                          ts_member_of(d, sentinel)->own_port);
+    }
+}
+
+static void use_seeds(struct topology_storm *storm)
+{
+    int *ports = storm->seed_ports;
+    for (int i = 0; i < TOPOLOGY_SEEDS; i++) {
+        ports[i] = ts_port_reserve(&storm->seed_guards[i]);
+    }
+    snprintf(storm->d->url, sizeof storm->d->url,
+             "redis+sentinel://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/" TS_SERVICE "?sentinels=3", ports[0], ports[1], ports[2]);
+    balance_seeds(storm);
+}
+
+/* Two times in three the primary is cut off with one Sentinel, the others fail over, and the replacement starts beside the old
+ * primary. It has met all others before the storm goes on, as the conditions demand. */
+static void replace_sentinel(struct topology_storm *storm)
+{
+    ts_deployment *d = storm->d;
+    int victim = draw(storm, 3);
+    ts_server *primary = ts_primary_at(d, 0);
+    if (draw(storm, 3) != 0) {
+        ts_hosts next_member = ts_host(d, d->members[d->count - 1].server) << 1;
+        ts_hosts side = ts_host(d, primary) | ts_host(d, ts_sentinel_at(d, (victim + 1) % 3)) | next_member | TS_FAR_CLIENTS;
+        ts_cut(d, side, ~side);
+        ts_command(ts_sentinel_at(d, (victim + 2) % 3), "SENTINEL FAILOVER " TS_SERVICE);
+        pass(storm, 3000, 9000);
+        storm->done[PARTITIONS]++;
+    }
+    ts_server *added = ts_replace_sentinel(d, victim, primary);
+    balance_seeds(storm);
+    pass(storm, 2000, 6000);
+    ts_heal(d);
+    ts_await_sentinel(d, added);
+    ts_deployment_recover(d);
+    for (int i = draw(storm, 2) != 0 ? 0 : 3; i < 3; i++) { /* Otherwise they go on listing those that are gone. */
+        ts_command(ts_sentinel_at(d, i), "SENTINEL RESET " TS_SERVICE);
+        pass(storm, 2000, 2500);
+        ts_await_sentinel(d, ts_sentinel_at(d, i));
+    }
+    storm->done[REPLACEMENTS]++;
+    storm->done[NEW_PRIMARIES] += ts_primary_at(d, 0) != primary;
+    pass(storm, 500, 7000);
+}
+
 /* ---- Resharding ------------------------------------------------------------------------------------------------------------ */
 
 static ts_server *any_primary(struct topology_storm *storm)
@@ -170,6 +226,8 @@ void topology_strike(struct topology_storm *storm)
         move_slots(storm, 1000);
     } else if (storm->faults == FAULTS_GROWTH) {
         add_and_remove_shard(storm, 200);
+    } else if (storm->discovered && storm->d->count < TS_MAX_MEMBERS && (storm->done[REPLACEMENTS] == 0 || draw(storm, 2) == 0)) {
+        replace_sentinel(storm);
     } else if (storm->faults == FAULTS_PARTITIONS || !storm->d->cluster || draw(storm, 4) != 0) {
         fail_over(storm);
     } else {
@@ -191,6 +249,9 @@ void topology_start(struct topology_storm *storm, bool cluster)
         servers = (ts_deployment_options){.replicas = cluster ? 1 : 2, .routed = true, .detection_ms = cluster ? 4000 : 2000};
     }
     storm->d = cluster ? ts_cluster_start(&servers) : ts_sentinel_start(&servers);
+    if (storm->discovered) {
+        use_seeds(storm);
+    }
     if (storm->faults == FAULTS_ATOMIC_MOVES && !ts_move_slot_atomically(storm->d, 0, storm->d->members[0].server)) {
         ts_skip_program("these servers have no atomic slot migration");
     }
@@ -207,7 +268,7 @@ void topology_print(const struct topology_storm *storm)
 {
     const int *done = storm->done;
     printf("%s: %d partitions, %d crashes, %d restarts, %d pauses, %d planned failovers; %d new primaries; %d slots moved, "
-           "%d shards added and removed\n",
+           "%d shards added and removed, %d Sentinels replaced\n",
            storm->d->cluster ? "cluster" : "sentinel", done[PARTITIONS], done[CRASHES], done[RESTARTS], done[PAUSES], done[PLANNED],
-           done[NEW_PRIMARIES], done[MOVES], done[SHARDS]);
+           done[NEW_PRIMARIES], done[MOVES], done[SHARDS], done[REPLACEMENTS]);
 }

@@ -15,12 +15,14 @@ enum topology_faults {
     FAULTS_GROWTH,       /* a shard is added, gets 200 slots and some of the locks, and is removed */
     FAULT_SETS
 };
-enum { TOPOLOGY_COUNTERS = 8 };
+enum { TOPOLOGY_COUNTERS = 9, TOPOLOGY_SEEDS = 3 };
 
 struct topology_storm {
     ts_deployment *d;
     struct log *log;
     enum topology_faults faults;
+    bool discovered; /* The URL has ?sentinels=, its hosts are load balancers, and Sentinels are replaced. */
+    int seed_ports[TOPOLOGY_SEEDS], seed_guards[TOPOLOGY_SEEDS];
     void (*pass_time)(void *arg, int64_t ms); /* the caller disturbs the clients meanwhile */
     void *arg;
     int done[TOPOLOGY_COUNTERS];
