@@ -12,6 +12,7 @@ sim = executable(
   'sim_client.c',
   'sim_elect.c',
   'sim_keys.c',
+  'sim_overload.c',
   'sim_port.c',
   'sim_server.c',
   'sim_sock.c',

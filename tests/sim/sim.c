@@ -5,6 +5,7 @@
  * Runs COUNT seeds from FIRST on (1 by default), each of them or one in STEP: the last digits of a seed tell what kind of world it makes. Exit 1 at
  * the first that fails; -v SEED prints its transcript. -s: as many as fit. */
 #include "sim_elect.h"
+#include "sim_overload.h"
 #include "sim_topology.h"
 #include "sim_wait.h"
 
@@ -43,7 +44,7 @@ static void trouble_memory(int server)
 {
     bool watched = nature.trust != RL_TRUST_ALL && !nature.steps;
 
-    if (nature.newcomers)
+    if (nature.newcomers || nature.command_cost)
         return;
     if (watched && one_in(3))
         server_save(server);
@@ -81,7 +82,7 @@ static void trouble(void *arg)
         server_pause(server, between(1, 600) * MS);
         break;
     case 2:
-        if (!nature.steps && !nature.replicas && !nature.newcomers)
+        if (!nature.steps && !nature.replicas && !nature.newcomers && !nature.command_cost)
             server_restart(server, between(0, 400) * MS);
         break;
     case 3:
@@ -115,18 +116,8 @@ static int64_t quiet_time(void)
 }
 
 /* Chaos, then quiet. */
-static bool run(uint64_t seed)
+static void run_users(void)
 {
-    int64_t before = sim_allocated;
-
-    world_begin(seed);
-    net_begin();
-    servers_begin();
-    topologies_begin();
-    waits_begin();
-    offices_begin();
-    clients_begin();
-    world_at(world_now + between(1, 300) * MS, trouble, NULL);
     if (nature.newcomers)
         world_at(world_now + between(150, 400) * MS, lose_everything, NULL);
     world_run(nature.users_rest);
@@ -145,6 +136,25 @@ static bool run(uint64_t seed)
         clients_check();
     if (nature.topologies && !nature.hostile)
         clients_probe();
+}
+
+static bool run(uint64_t seed)
+{
+    int64_t before = sim_allocated;
+
+    world_begin(seed);
+    net_begin();
+    servers_begin();
+    topologies_begin();
+    if (!nature.command_cost)
+        waits_begin();
+    offices_begin();
+    clients_begin();
+    world_at(world_now + between(1, 300) * MS, trouble, NULL);
+    if (nature.command_cost)
+        overload_run();
+    else
+        run_users();
     clients_end();
     net_end();
     servers_end();

@@ -126,6 +126,11 @@ int client_current(void)
     return current;
 }
 
+rl_async *client_async(int client)
+{
+    return clients[client].async;
+}
+
 true_time client_present(void)
 {
     return current >= 0 ? clients[current].present : world_now;
@@ -1181,17 +1186,8 @@ static void act(void *arg)
 
 /* ---- Life and death --------------------------------------------------------------------------------------------------------------------------- */
 
-static void make_async(struct client *client)
+static void draw_options(rl_options *options, int number)
 {
-    char urls[MAX_SERVERS * 128] = "";
-    rl_options *options = &client->options;
-    int number = (int)(client - clients);
-
-    for (int i = 0; i < nature.servers; i++) {
-        snprintf(urls + strlen(urls), sizeof urls - strlen(urls), "%s", i ? "," : "");
-        topology_append_url(server_of(number, i), urls, sizeof urls);
-    }
-    rl_options_init(options);
     if (nature.tagged_prefix)
         options->prefix = "rl{app}:";
     options->queue = one_in(3) && !nature.calm ? RL_QUEUE_OFF : RL_QUEUE_ON;
@@ -1207,17 +1203,32 @@ static void make_async(struct client *client)
         options->node_timeout_ms = between(500, 4000);
     options->cleanup_timeout_ms = between(0, 250);
     options->quorum = (uint32_t)nature.quorum;
-    options->fence = (uint32_t)nature.fence;
     options->fence_node = (uint32_t)node_of(number, nature.servers / 2 + 1);
     if (nature.dissent)
         options->fence_node = (uint32_t)between(0, nature.servers - 1);
-    options->trust = (uint32_t)nature.trust;
     options->max_ttl_ms = nature.trust == RL_TRUST_ALL ? 0 : nature.longest_lease;
     options->renew_batch = one_in(4) ? (uint32_t)between(1, 2) : 0;
     if (nature.renewing && nature.long_leases)
         options->drift_ppm = 500000;
     if (one_in(4))
         options->min_validity_ms = between(1, 15);
+}
+
+static void make_async(struct client *client)
+{
+    char urls[MAX_SERVERS * 128] = "";
+    rl_options *options = &client->options;
+    int number = (int)(client - clients);
+
+    for (int i = 0; i < nature.servers; i++) {
+        snprintf(urls + strlen(urls), sizeof urls - strlen(urls), "%s", i ? "," : "");
+        topology_append_url(server_of(number, i), urls, sizeof urls);
+    }
+    rl_options_init(options);
+    options->fence = (uint32_t)nature.fence;
+    options->trust = (uint32_t)nature.trust;
+    if (!nature.command_cost) /* Slow servers meet the defaults. */
+        draw_options(options, number);
     if (rli_async_new(rl_version(), &loop, client, urls, options, &client->async, NULL) != RL_OK)
         violated("no client could be made");
     memset(&client->seen, 0, sizeof client->seen);
@@ -1228,7 +1239,8 @@ static void make_async(struct client *client)
 static void free_async(struct client *client)
 {
     note("frees its client");
-    check_counts(client, false);
+    if (!nature.command_cost) /* Only the users of this file count their results. */
+        check_counts(client, false);
     client->dying = true;
     for (int i = 0; i < SLOTS; i++) {
         if (client->slots[i].holding)
@@ -1330,7 +1342,7 @@ void clients_begin(void)
         make_async(client);
         for (int i = 0; i < SLOTS; i++) {
             client->slots[i].client = c;
-            if (!nature.electing || (i == 0 && !nature.calm))
+            if (!nature.command_cost && (!nature.electing || (i == 0 && !nature.calm)))
                 act_later(&client->slots[i], 100 * MS);
         }
         leave();

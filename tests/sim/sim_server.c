@@ -23,6 +23,7 @@ enum { MAX_ARGS = 3 + 3 * RLI_MAX_KEYS, MAX_SAID = 512, MAX_TRACKED = 64, MAX_PU
 
 struct server {
     bool up, paused;
+    true_time busy_until; /* with a command of a slow server */
     struct keys keys, saved;
     int runs;
     int data, data_before; /* its replication id, and the one before it was promoted; 0 = none */
@@ -30,7 +31,8 @@ struct server {
     int64_t next_id;
 };
 
-struct peer { /* of a connection, as the server sees it */
+struct peer {               /* of a connection, as the server sees it */
+    bool delayed, has_turn; /* its next command waits for a slow server; and has been given a time */
     int64_t id;
     char *in; /* read, not yet carried out */
     size_t size;
@@ -883,6 +885,34 @@ static size_t parse(char *in, size_t size, int *argc, char **argv)
     return (size_t)(at - in);
 }
 
+static void carry_out(int conn);
+
+static void go_on(void *arg)
+{
+    int conn = (int)(intptr_t)arg;
+
+    peers[conn].delayed = false;
+    if (peers[conn].id && !servers[net_conn_server(conn)].paused)
+        carry_out(conn);
+}
+
+/* A slow server serves its connections in turn, one command at a time. */
+static bool has_to_wait(int conn)
+{
+    struct server *server = &servers[net_conn_server(conn)];
+
+    if (!nature.command_cost)
+        return false;
+    if (!peers[conn].delayed && !peers[conn].has_turn) {
+        server->busy_until = (server->busy_until > world_now ? server->busy_until : world_now) + nature.command_cost;
+        peers[conn].delayed = peers[conn].has_turn = true;
+        world_at(server->busy_until, go_on, (void *)(intptr_t)conn);
+    }
+    if (!peers[conn].delayed)
+        peers[conn].has_turn = false;
+    return peers[conn].delayed;
+}
+
 static void carry_out(int conn)
 {
     struct peer *peer = &peers[conn];
@@ -890,6 +920,8 @@ static void carry_out(int conn)
     int argc;
 
     for (size_t size; peer->size && (size = parse(peer->in, peer->size, &argc, argv));) {
+        if (has_to_wait(conn))
+            return;
         copy = malloc(size + 1);
         memcpy(copy, peer->in, size);
         copy[size] = '\0';
@@ -925,7 +957,7 @@ void server_receive(int conn, const char *bytes, size_t size)
 
 void server_ended(int conn)
 {
-    if (servers[net_conn_server(conn)].paused)
+    if (servers[net_conn_server(conn)].paused || peers[conn].has_turn)
         peers[conn].ended = true;
     else
         net_server_closes(conn);
@@ -1167,6 +1199,7 @@ void server_start(int server)
 
     memset(s->loaded, 0, sizeof s->loaded);
     s->up = true;
+    s->busy_until = 0;
     s->paused = s->keys.read_only = false;
     s->runs = s->data_before = 0;
     s->next_id = s->keys.ahead = 0;

@@ -312,6 +312,27 @@ int64_t world_grace_ms(void)
     return nature.topologies && !nature.calm ? (nature.longest_lease + 1000) * 101 / 100 + 500 : 0;
 }
 
+/* From seed 4000000001 on, the servers are slow, and every second world has faults as well. */
+static void draw_overload(uint64_t seed)
+{
+    if (seed / 1000000000 != 4)
+        return;
+    nature = (struct nature){
+        .servers = one_in(2) ? 1 : 3,
+        .clients = (int)between(1, MAX_CLIENTS),
+        .fence = (int)between(RL_FENCE_NONE, RL_FENCE_NODE),
+        .trust = one_in(2) ? RL_TRUST_ALL : RL_TRUST_AUTO,
+        .long_leases = true,
+        .may_kill = true,
+        .delay_most = MS,
+        .mishap_rarity = 100,
+        .chaos_ends = seed % 2 ? world_now + 4000 * MS : 0,
+        .command_cost = between(100, 1500) * 1000,
+    };
+    nature.quorum = nature.servers / 2 + 1;
+    nature.users_rest = nature.chaos_ends;
+}
+
 static void note_range(void)
 {
     static const char *const names[] = {"a plain server", "a Sentinel service", "a cluster"};
@@ -320,6 +341,8 @@ static void note_range(void)
         note("voter %d is %s", voter, names[nature.topology[voter]]);
     if (nature.topologies)
         note("leases up to %lld ms, clocks up to %lld ms apart", (long long)nature.longest_lease, (long long)nature.clock_offsets);
+    if (nature.command_cost)
+        note("each command takes %lld us", (long long)nature.command_cost / 1000);
     if (nature.sharing)
         note("users take%s%s%s; a semaphore has %d", nature.modes >> WRITER & 1 ? " write locks" : "",
              nature.modes >> READER & 1 ? " read locks" : "", nature.modes >> PERMIT & 1 ? " permits" : "", nature.permits);
@@ -347,6 +370,7 @@ void world_begin(uint64_t seed)
     draw_newcomers(seed);
     draw_dissent(seed);
     draw_topologies(seed);
+    draw_overload(seed);
     note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s%s%s",
          (unsigned long long)seed, nature.servers, nature.quorum,
          nature.dissent ? ", a fence of nodes that clients disagree on" : fences[nature.fence],

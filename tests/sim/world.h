@@ -87,6 +87,8 @@ struct nature {
     bool sharing; /* users also take read locks and permits */
     int modes;    /* that they choose from: a bit for each */
     int permits;  /* of a semaphore; outside calm worlds some users ask for one more */
+
+    int64_t command_cost; /* for how long each command occupies its server; 0 except in the worlds of sim_overload.h */
 };
 extern struct nature nature;
 
@@ -167,6 +169,7 @@ void client_poke(int client);                      /* something has come for it 
 void client_pause(int client, int64_t length);     /* its process stands still */
 /* Runs callback(arg) as a call of that client's process, and returns 0; or the time at which the process goes on, if it stands still. */
 true_time client_run(int client, void (*callback)(void *arg), void *arg);
+struct rl_async *client_async(int client);
 int client_current(void);                         /* whose code runs now */
 true_time client_present(void);                   /* the true time at which it runs */
 void client_stumble(int64_t length);              /* the running code is held up for so long */

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: MIT */
+/* test_backlog.c - flow control in virtual time (FC1 to FC4). A window of 64 is set by hand, and one name fills it. */
+#include "../servers.h"
+
+#include "api/last_error.h"
+
+enum { TTL = 10000, FULL = RLI_MIN_WINDOW };
+
+static struct rli_op *fillers[2 * FULL];
+static int filler_count;
+
+static void begin_connected(uint32_t count)
+{
+    rl_options options = test_options();
+
+    options.queue = RL_QUEUE_OFF;
+    begin_with(count, &options);
+    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+    for (uint32_t i = 0; i < count; i++)
+        node_of(i)->conn.flow = (struct rli_flow){.window = FULL, .expires = RLI_NEVER};
+    filler_count = 0;
+}
+
+static void fill(int count)
+{
+    for (int i = 0; i < count; i++) {
+        fillers[filler_count++] = start_acquire("full", TTL, 0);
+        settle();
+        forget_logs();
+    }
+}
+
+static void end_fillers(void)
+{
+    for (int i = 0; i < filler_count; i++) {
+        rl_lock *lock;
+        if (take(fillers[i], &lock) == RL_OK)
+            drop(lock);
+    }
+    end();
+}
+
+/* S1.2 */
+static void validity_counts_from_the_sending(void **state)
+{
+    rl_lock *lock;
+
+    (void)state;
+    begin_connected(1);
+    net.servers[0].mute = true;
+    fill(FULL);
+    struct rli_op *op = start_acquire("a", TTL, 0);
+
+    pass(100 * MS);
+    expect_log(0, "");
+    assert_int_equal(net.client->engine.backlog.count, 1);
+    net.servers[0].mute = false;
+    pass(0);
+    assert_int_equal(take(op, &lock), RL_OK);
+    assert_true(lock->e[0] == rli_confirmed(&net.client->env.terms, fake.now, TTL * MS));
+    drop(lock);
+    end_fillers();
+}
+
+static void a_request_without_time_is_not_sent(void **state)
+{
+    (void)state;
+    begin_connected(1);
+    net.servers[0].mute = true;
+    fill(FULL);
+    struct rli_op *op = start_acquire("a", TTL, 0);
+
+    pass(200 * MS);
+    assert_true(is_over(op) && op->results[0].outcome == RL_NODE_LATE && strstr(op->results[0].text, "overloaded"));
+    assert_int_equal(take(op, NULL), RL_E_NO_QUORUM);
+    assert_int_equal(node_of(0)->counts->requests[RL_NODE_LATE] + node_of(0)->counts->requests[RL_NODE_UNREACHABLE], 0);
+    net.servers[0].mute = false;
+    pass(0);
+    expect_log(0, "");
+    end_fillers();
+}
+
+/* A server that turns out to be late refuses at once, so its backlog does not wait for its deadlines. */
+static void a_silent_server_ends_the_backlog(void **state)
+{
+    (void)state;
+    begin_connected(1);
+    net.servers[0].mute = true;
+    fill(FULL);
+    struct rli_op *op = start_acquire("a", TTL, 60000);
+
+    op->machine.acquire.fail_fast = true;
+    pass(300 * MS);
+    assert_int_equal(take(op, NULL), RL_E_NO_QUORUM);
+    end_fillers();
+}
+
+static void a_slow_minority_is_left_out(void **state)
+{
+    rl_lock *lock;
+
+    (void)state;
+    begin_connected(3);
+    net.servers[2].mute = true;
+    for (int i = 0; i < 2 * FULL; i++) {
+        drop(hold("a", 10));
+        lose_keys(&net.servers[0]);
+        lose_keys(&net.servers[1]);
+        forget_logs();
+    }
+    struct rli_op *op = start_acquire("b", TTL, 0);
+
+    settle();
+    assert_int_equal(op->results[2].outcome, RL_NODE_LATE);
+    assert_int_equal(take(op, &lock), RL_OK);
+    expect_log(2, "");
+    drop(lock);
+    end();
+}
+
+static void a_retry_skips_a_server_that_owes_a_release(void **state)
+{
+    (void)state;
+    begin_connected(3);
+    rl_lock *holder = hold("a", TTL);
+
+    net.servers[2].mute = true;
+    forget_logs();
+    struct rli_op *op = start_acquire("a", TTL, 200);
+
+    pass(150 * MS);
+    assert_true(op->attempts > 3);
+    expect_log(2, "SET a#3 nil, RELEASE a#3 2");
+    net.servers[2].mute = false;
+    pass(200 * MS);
+    assert_true(net.servers[2].logged > 0);
+    assert_int_equal(take(op, NULL), RL_BUSY);
+    drop(holder);
+    end();
+}
+
+static void pending_acquisitions_are_limited(void **state)
+{
+    rl_request request = {.size = sizeof request, .name = "b", .name_len = 1, .ttl_ms = TTL};
+    struct rli_op *op;
+
+    (void)state;
+    begin_connected(1);
+    rl_lock *held = hold("a", TTL);
+
+    assert_int_equal(net.client->engine.acquisitions, 0);
+    net.client->engine.acquisitions = RL_MAX_PENDING;
+    assert_int_equal(rli_conclude(rli_prepare_acquire(net.client, &request, NULL, &op)), RL_E_NO_MEMORY);
+    assert_non_null(strstr(rl_last_error(), "RL_MAX_PENDING"));
+    op = start_extend(held, TTL);
+    settle();
+    assert_int_equal(take(op, NULL), RL_OK);
+    assert_int_equal(let_go(held), RL_OK);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(validity_counts_from_the_sending),           cmocka_unit_test(a_request_without_time_is_not_sent),
+        cmocka_unit_test(a_silent_server_ends_the_backlog),           cmocka_unit_test(a_slow_minority_is_left_out),
+        cmocka_unit_test(a_retry_skips_a_server_that_owes_a_release), cmocka_unit_test(pending_acquisitions_are_limited),
+    };
+    return cmocka_run_group_tests_name("backlog", tests, NULL, NULL);
+}
