@@ -3,7 +3,7 @@
  *
  * usage: peer_failover RUNS [NAME COMMAND]...
  *
- * COMMAND starts a worker. It gets a redis+sentinel:// or redis+cluster:// URL, and answers each line with 1 or 0:
+ * COMMAND starts a worker. It gets a redis://, redis+sentinel:// or redis+cluster:// URL, and answers each line with 1 or 0:
  *     connect              replaces its client by a new one
  *     take KEY TTL_MS      one attempt
  *     extend KEY TTL_MS
@@ -11,18 +11,15 @@
  */
 #include "../../tests/support/check.h"
 #include "../../tests/support/deployment.h"
+#include "failover_worker.h"
 
 #include <redlatch.h>
 
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum { TTL_MS = 10000, EARLY = 2, NAMES = 12, SPARE_NAMES = 4, MAX_LIBRARIES = 8, MAX_RUNS = 15, WATCH_MS = TTL_MS + 8000 };
@@ -31,7 +28,7 @@ enum { TTL_MS = 10000, EARLY = 2, NAMES = 12, SPARE_NAMES = 4, MAX_LIBRARIES = 8
 
 static int run_worker(const char *url)
 {
-    rl_lock *locks[2 * NAMES] = {0};
+    rl_lock *locks[2 * NAMES + 1] = {0};
     rl_client *client = NULL;
     rl_options options;
     int count = 0;
@@ -46,9 +43,11 @@ static int run_worker(const char *url)
             rc = rl_client_new(url, &options, &client, NULL);
         } else if (rest != NULL && strlen(key) > strlen(options.prefix)) {
             const char *name = key + strlen(options.prefix);
-            if (strcmp(verb, "take") == 0 && count < 2 * NAMES) {
+            if (strcmp(verb, "take") == 0) {
                 rc = rl_acquire(client, name, strtol(rest, NULL, 10), 0, &locks[count]);
-                count += rc == RL_OK;
+                if (rc == RL_OK && ++count > 2 * NAMES) { /* The later ones are never extended. */
+                    rl_lock_free(locks[--count]);
+                }
             }
             for (int i = 0; strcmp(verb, "extend") == 0 && i < count; i++) {
                 rc = strcmp(rl_lock_name(locks[i], NULL), name) == 0 ? rl_extend(locks[i], strtol(rest, NULL, 10), NULL) : rc;
@@ -61,37 +60,9 @@ static int run_worker(const char *url)
 
 /* ---- Driving workers ------------------------------------------------------------------------------------------------------- */
 
-struct worker {
-    pid_t pid;
-    int fd;
-};
-
-static struct worker start_worker(const char *command, const char *url)
-{
-    int ends[2];
-    char line[2048];
-    snprintf(line, sizeof line, "exec %s \"$0\"", command);
-    ts_check(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0, "no socket pair");
-    pid_t pid = fork();
-    if (pid == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL);
-        dup2(ends[1], STDIN_FILENO);
-        dup2(ends[1], STDOUT_FILENO);
-        execl("/bin/sh", "sh", "-c", line, url, (char *)NULL);
-        _exit(127);
-    }
-    ts_check(pid > 0, "cannot start a worker");
-    close(ends[1]);
-    return (struct worker){pid, ends[0]};
-}
-
-/* false also if the worker is gone. */
 static bool ask(const struct worker *worker, const char *verb, const char *key)
 {
-    char line[128], answer[2] = "";
-    int len = snprintf(line, sizeof line, "%s %s %d\n", verb, key, TTL_MS);
-    return send(worker->fd, line, (size_t)len, MSG_NOSIGNAL) == len && recv(worker->fd, answer, 2, MSG_WAITALL) == 2 &&
-           answer[0] == '1';
+    return worker_ask(worker, verb, key, TTL_MS);
 }
 
 /* One library in one run. A lease is counted from the request to ttl later, and continues only if it is extended in time. */
@@ -219,8 +190,8 @@ static void prepare(struct run *run, const ts_deployment *d, int library, const 
         ts_name_on(d, d->members[0].server, prefix, "n", i, name);
         snprintf(run->keys[i], sizeof run->keys[i], "%s%s", prefix, name);
     }
-    run->holder = start_worker(command, d->url);
-    run->contender = start_worker(command, d->url);
+    run->holder = worker_start(command, d->url);
+    run->contender = worker_start(command, d->url);
     ts_check(ask(&run->holder, "connect", "-") && ask(&run->contender, "connect", "-"), "%s cannot connect", command);
 }
 
@@ -234,12 +205,10 @@ static void await_flag(const atomic_bool *flag)
 static void stop(struct run *run)
 {
     run->over = true;
-    kill(run->holder.pid, SIGKILL);
-    kill(run->contender.pid, SIGKILL);
+    worker_stop(&run->holder);
+    worker_stop(&run->contender);
     pthread_join(run->holding, NULL);
     pthread_join(run->contending, NULL);
-    waitpid(run->holder.pid, NULL, 0);
-    waitpid(run->contender.pid, NULL, 0);
     close(run->holder.fd);
     close(run->contender.fd);
 }

@@ -18,4 +18,5 @@ foreach name, deps : peers_c
 endforeach
 executable('peer_election', 'elections/candidate.c', dependencies: [redlatch_dep, threads_dep])
 executable('peer_failover', 'failover.c', bench_fixture, dependencies: bench_deps)
+executable('peer_maintenance', 'maintenance.c', bench_fixture, dependencies: bench_deps)
 executable('peer_sharing', 'sharing.c', dependencies: [redlatch_dep, threads_dep])

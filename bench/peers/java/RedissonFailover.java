@@ -18,6 +18,10 @@ public class RedissonFailover {
         String[] parts = url.substring(url.indexOf("://") + 3).split("/");
         String[] hosts = Arrays.stream(parts[0].split(",")).map(host -> "redis://" + host).toArray(String[]::new);
         Config config = new Config().setThreads(2).setNettyThreads(2);
+        if (url.startsWith("redis://")) {
+            config.useSingleServer().setAddress(url).setConnectionMinimumIdleSize(2);
+            return Redisson.create(config);
+        }
         BaseMasterSlaveServersConfig<?> servers = url.startsWith("redis+sentinel")
             ? config.useSentinelServers().setMasterName(parts[1]).addSentinelAddress(hosts)
             : config.useClusterServers().addNodeAddress(hosts);

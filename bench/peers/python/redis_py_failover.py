@@ -13,6 +13,8 @@ def connect(url: str) -> redis.Redis | redis.RedisCluster:
     scheme, _, rest = url.partition("://")
     hosts, _, service = rest.partition("/")
     addresses = [(host, int(port)) for host, port in (address.split(":") for address in hosts.split(","))]
+    if scheme == "redis":
+        return redis.Redis(*addresses[0], socket_timeout=TIMEOUT_S)
     if scheme == "redis+sentinel":
         sentinels = redis.Sentinel(addresses, socket_timeout=TIMEOUT_S)
         return sentinels.master_for(service, socket_timeout=TIMEOUT_S)
