@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: MIT */
+/* sentinels.c - Sentinels that the client discovers (T14), and the Sentinel that leads a failover (T15). */
+#include "common.h"
+#include "resolver.h"
+
+#include "redlatch_log.h"
+
+enum { URL = 256, TIMEOUT_MS = 2000 };
+
+static int port_of_sentinel(const ts_deployment *d, int i)
+{
+    return ts_member_of(d, ts_sentinel_at(d, i))->port;
+}
+
+/* The result lives until the next call. */
+static const char *url_by_name(const char *query)
+{
+    static char url[URL];
+    snprintf(url, sizeof url, "redis+sentinel://" SEED_NAME "/" TS_SERVICE "%s", query);
+    return url;
+}
+
+static bool has_users(const ts_deployment *d)
+{
+    bool has = strcmp(ts_command(ts_sentinel_at(d, 1), "ACL WHOAMI"), "default") == 0;
+    if (!has) {
+        puts("this Sentinel has no users");
+    }
+    return has;
+}
+
+static void allow_only(const ts_deployment *d, int sentinel, const char *rights)
+{
+    char command[URL];
+    snprintf(command, sizeof command, "ACL SETUSER poll on >pw -@all %s", rights);
+    ts_equal(strcmp(ts_command(ts_sentinel_at(d, sentinel), command), "OK"), 0);
+}
+
+/* A new client must be refused with this status, and its report must contain the words. */
+static void expect_refusal(const char *url, int status, const char *words)
+{
+    rl_client *client = strict_client(url, TIMEOUT_MS);
+    rl_report *report = new_report();
+    ts_equal(refused(client, "x", LONG, 0, report), status);
+    ts_check(strstr(said(report, 0).text, words) != NULL, "the report says: %s", said(report, 0).text);
+    rl_report_free(report);
+    rl_client_free(client);
+}
+
+static void expect_first_try(const char *url)
+{
+    rl_client *client = strict_client(url, SOON);
+    ts_equal(rl_release(taken(client, "x", LONG)), RL_OK);
+    rl_client_free(client);
+}
+
+static void one_seed_leads_to_the_others(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true, .sentinel_password = "pw"});
+    vouch_for(d->url, NULL);
+    expect_first_try(d->url);
+    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    rl_lock *lock = must_acquire_renewed(client, "held", 6000);
+    ts_server_kill(ts_sentinel_at(d, 0));
+    ts_sleep_ms(1000); /* until the last poll is too old */
+    uint64_t renewals = renewals_of(client);
+    WAIT_UNTIL(renewals_of(client) > renewals);
+    ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+}
+
+static void each_sentinel_has_one_vote(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    char url[URL];
+    int port = port_of_sentinel(d, 0);
+    vouch_for(d->url, NULL);
+    RESOLVE_TO(port);
+    snprintf(url, sizeof url, "redis+sentinel://" SEED_NAME ",127.0.0.1:%d/" TS_SERVICE "?sentinels=3", port);
+    ts_server_kill(ts_sentinel_at(d, 1));
+    expect_first_try(url);
+    ts_server_kill(ts_sentinel_at(d, 2));
+    expect_refusal(url, RL_E_NO_QUORUM, "1 of 3 Sentinels answered");
+}
+
+/* Without the right to list the others, only the name's addresses lead to them. */
+static void all_addresses_of_a_name_are_asked(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    const char *url = url_by_name("?sentinels=3&sentinel_username=poll&sentinel_password=pw");
+    if (!has_users(d)) {
+        return;
+    }
+    vouch_for(d->url, NULL);
+    for (int i = 0; i < 3; i++) {
+        allow_only(d, i, "+sentinel|master");
+    }
+    RESOLVE_TO(port_of_sentinel(d, 0));
+    expect_refusal(url, RL_E_AUTH, "MYID");
+    for (int i = 0; i < 3; i++) {
+        allow_only(d, i, "+sentinel|master +sentinel|myid");
+    }
+    expect_refusal(url, RL_E_NO_QUORUM, "SENTINEL SENTINELS: NOPERM");
+    rl_client *client = strict_client(url, TIMEOUT_MS);
+    must_be_refused(client, "x", LONG, 0);
+    RESOLVE_TO(port_of_sentinel(d, 0), port_of_sentinel(d, 2));
+    cycle(client, "x", LONG);
+    expect_first_try(url);
+    RESOLVE_TO(port_of_sentinel(d, 0));
+    allow_only(d, 0, "+sentinel|master +sentinel|myid +sentinel|sentinels");
+    expect_first_try(url);
+    rl_client_free(client);
+}
+
+static void too_many_grant_nothing(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinels = 4});
+    vouch_for(d->url, NULL);
+    RESOLVE_TO(port_of_sentinel(d, 0));
+    for (int i = 0; i < 10; i++) {
+        expect_refusal(url_by_name("?sentinels=3"), RL_E_NO_QUORUM, "4 Sentinels answered, but the URL says sentinels=3");
+    }
+    expect_first_try(url_by_name("?sentinels=4"));
+    ts_server_kill(ts_sentinel_at(d, 3));
+    expect_first_try(url_by_name("?sentinels=3"));
+}
+
+static void an_added_one_is_noticed(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true});
+    vouch_for(d->url, NULL);
+    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    rl_lock *lock = must_acquire(client, "x", LONG);
+    ts_server *added = ts_add_sentinel(d, first_primary(d));
+    WAIT_UNTIL(rl_extend(lock, LONG, NULL) == RL_E_NO_QUORUM);
+    must_be_refused(client, "y", LONG, 1500);
+    ts_server_kill(added);
+    cycle(client, "y", LONG);
+    ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+}
+
+/* The URL's only host is the first to go. */
+static void all_are_replaced_under_a_renewed_lock(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true});
+    vouch_for(d->url, NULL);
+    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    rl_lock *lock = must_acquire_renewed(client, "held", 6000);
+    for (int i = 0; i < 3; i++) {
+        ts_await_sentinel(d, ts_replace_sentinel(d, i, first_primary(d)));
+        uint64_t renewals = renewals_of(client);
+        WAIT_UNTIL(renewals_of(client) > renewals + 1);
+    }
+    ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+}
+
+/* The replacement starts beside the old primary and the one Sentinel that has missed the failover. */
+static void a_replacement_does_not_revive_the_old_primary(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1, .routed = true, .discovered = true});
+    ts_server *old = first_primary(d);
+    vouch_for(d->url, NULL);
+    ts_hosts next_member = ts_host(d, d->members[d->count - 1].server) << 1;
+    ts_hosts side = ts_host(d, old) | ts_host(d, ts_sentinel_at(d, 0)) | next_member | TS_CLIENTS;
+    ts_cut(d, side, ~side);
+    ts_server *added = ts_replace_sentinel(d, 1, old);
+    WAIT_UNTIL(ts_reply(ts_sentinel_at(d, 0), "SENTINEL SENTINELS " TS_SERVICE)->elements == 3);
+    expect_refusal(d->url, RL_E_NO_QUORUM, "2 of 3 Sentinels answered, but 1 cannot vote");
+    ts_heal(d);
+    ts_await_sentinel(d, added);
+    ts_server_kill(ts_sentinel_at(d, 2));
+    expect_first_try(d->url);
+}
+
+/* A Sentinel of another deployment has got the address of one that is gone. */
+static void a_stranger_at_an_announced_address_has_no_vote(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.routed = true, .discovered = true});
+    vouch_for(d->url, NULL);
+    ts_server *gone = ts_sentinel_at(d, 1);
+    ts_server_kill(gone);
+    ts_server_kill(ts_sentinel_at(d, 2));
+    ts_isolate(d, ts_host(d, d->members[d->count - 1].server) << 1);
+    const ts_member *stranger = ts_member_of(d, ts_add_sentinel(d, first_primary(d)));
+    ts_router_forward(d->router, ts_member_of(d, gone)->port, __builtin_ctz(ts_host(d, gone)), stranger->own_port);
+    expect_refusal(d->url, RL_E_NO_QUORUM, "not the Sentinel that was announced");
+}
+
+static int notices_of(const char *url, char ret_text[1024])
+{
+    rl_client *client = strict_client(url, SOON);
+    rl_log_record record = {.size = sizeof record};
+    int count = 0;
+    ts_equal(rl_client_log(client, 10, RL_LOG_UNLISTED_SENTINELS), RL_OK);
+    cycle(client, "x", LONG);
+    ts_equal(rl_client_check(client, NULL), RL_OK); /* This polls again. */
+    for (; rl_client_log_read(client, &record) > 0; count++) {
+        rl_log_text(&record, ret_text, 1024);
+    }
+    rl_client_free(client);
+    return count;
+}
+
+static void unlisted_ones_are_logged(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    char text[1024];
+    vouch_for(d->url, NULL);
+    RESOLVE_TO(port_of_sentinel(d, 0), port_of_sentinel(d, 1), port_of_sentinel(d, 2));
+    ts_equal(notices_of(d->url, text), 0);
+    ts_equal(notices_of(url_by_name("?sentinels=3"), text), 0);
+    ts_server_kill(ts_sentinel_at(d, 1));
+    ts_server_kill(ts_sentinel_at(d, 2));
+    ts_equal(notices_of(url_by_name(""), text), 1); /* The URL has one host, so one Sentinel is its majority. */
+    ts_check(strstr(text, "\"sentinels\":3,\"listed\":1") != NULL && strstr(text, "?sentinels=") != NULL, "%s", text);
+}
+
+static bool is_reconfiguring(ts_server *sentinel)
+{
+    const redisReply *fields = ts_reply(sentinel, "SENTINEL MASTER " TS_SERVICE);
+    for (size_t i = 0; i + 1 < fields->elements; i += 2) {
+        if (strcmp(fields->element[i]->str, "failover-state") == 0) {
+            return strstr(fields->element[i + 1]->str, "reconf") != NULL;
+        }
+    }
+    return false;
+}
+
+/* The second replica never reaches the new primary, so the leader goes on reporting the old address. */
+static void the_leader_of_a_failover_votes(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 2, .routed = true});
+    ts_server *leader = ts_sentinel_at(d, 2);
+    char url[sizeof d->url + URL];
+    vouch_for(d->url, NULL);
+    ts_cut(d, ts_host(d, d->members[1].server), ts_host(d, d->members[2].server));
+    ts_command(leader, "SENTINEL SET " TS_SERVICE " failover-timeout 600000");
+    ts_failover_begin(d, first_primary(d), NULL);
+    ts_server *promoted = ts_await_new_primary(d, first_primary(d), 0);
+    WAIT_UNTIL(ts_named_by(d, ts_sentinel_at(d, 1), 0) == promoted);
+    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    ts_server_kill(ts_sentinel_at(d, 0));
+    rl_lock *lock = must_acquire(client, "x", 1000);
+    ts_check(ts_exists(promoted, "rl:x") || rl_lock_remaining_ms(lock) == 0, "the lock is not on the new primary");
+    rl_lock_free(lock);
+    rl_client_free(client);
+    ts_check(is_reconfiguring(leader), "the failover has ended, so this shows nothing");
+    if (!has_users(d)) {
+        return;
+    }
+    snprintf(url, sizeof url, "%s?sentinel_username=poll&sentinel_password=pw", d->url);
+    allow_only(d, 1, "+sentinel|master");
+    allow_only(d, 2, "+sentinel|master");
+    expect_refusal(url, RL_E_NO_QUORUM, "GET-MASTER-ADDR-BY-NAME: NOPERM");
+    ts_server_restart(ts_sentinel_at(d, 0));
+    allow_only(d, 0, "+sentinel|master");
+    client = strict_client(url, TIMEOUT_MS);
+    cycle(client, "y", 1000);
+    ts_equal(ts_reply(ts_sentinel_at(d, 1), "ACL LOG")->elements, 0);
+    rl_client_free(client);
+}
+
+const struct topology_case sentinel_cases[] = {
+    CASE(one_seed_leads_to_the_others, SENTINEL),
+    CASE(each_sentinel_has_one_vote, SENTINEL | QUICK),
+    CASE(all_addresses_of_a_name_are_asked, SENTINEL | QUICK),
+    CASE(too_many_grant_nothing, SENTINEL | QUICK),
+    CASE(an_added_one_is_noticed, SENTINEL),
+    CASE(all_are_replaced_under_a_renewed_lock, SENTINEL),
+    CASE(a_replacement_does_not_revive_the_old_primary, SENTINEL),
+    CASE(a_stranger_at_an_announced_address_has_no_vote, SENTINEL | QUICK),
+    CASE(unlisted_ones_are_logged, SENTINEL | QUICK),
+    CASE(the_leader_of_a_failover_votes, SENTINEL),
+    {0},
+};
