@@ -116,7 +116,8 @@ bool rli_server_call(struct rli_server *server, const char *name, ...)
     struct rli_command command;
     va_list words;
 
-    rli_command_words(&command, name);
+    rli_command_begin(&command);
+    rli_arg_word(&command, name);
     va_start(words, name);
     for (const char *word; (word = va_arg(words, const char *));)
         rli_arg_word(&command, word);
