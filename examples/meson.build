@@ -12,6 +12,7 @@ services = [
   executable('cron_guard', 'cron_guard.c', dependencies: redlatch_dep, c_args: service_args),
   executable('worker_pool', 'worker_pool.c', dependencies: [redlatch_dep, threads_dep], c_args: service_args),
 ]
+transfer = executable('transfer', 'transfer.c', dependencies: redlatch_dep)
 executable('quickstart', 'quickstart.c', dependencies: redlatch_dep)
 executable('failover', 'failover.c', dependencies: redlatch_dep)
 subdir('fencing')

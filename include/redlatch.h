@@ -242,6 +242,13 @@ typedef struct rl_event {
 } rl_event;
 typedef void rl_event_cb(rl_lock *lock, const rl_event *event, void *event_data);
 
+/* A lock that another process holds while it waits for this one, as `redlatch run` does for its command. Since 0.4. */
+typedef struct rl_enclosing {
+    const void *name;
+    size_t name_len;
+    uint64_t holder; /* rl_lock_holder_id of that lock */
+} rl_enclosing;
+
 /* One acquisition in full. Fill it with rl_request_init, then set name, name_len and ttl_ms. */
 typedef struct rl_request {
     size_t size;
@@ -285,6 +292,11 @@ typedef struct rl_request {
     uint32_t permits; /* 1 .. RL_MAX_PERMITS = take one of this many permits */
     /* For whom the lock is taken: 0 (default) = nobody, RL_OWNER_THREAD, or any number of yours. See "Owners" below. Since 0.4. */
     uint64_t owner;
+    /* With an owner: 1 = this request is never the one that gives up in a deadlock; 0 (default) = it may be. Since 0.4. */
+    uint32_t keep_waiting;
+    /* With an owner: locks that count as the owner's in deadlock detection, but are not re-entered. Borrowed for the call. Since 0.4. */
+    uint32_t enclosing_count;
+    const rl_enclosing *enclosing;
 } rl_request;
 
 /* Writes the defaults into exactly `size` bytes at the pointer (a size of 0, or a NULL pointer, writes nothing). Call the macros:
@@ -506,6 +518,9 @@ RL_API int64_t rl_lock_fence(const rl_lock *lock);
  * NULL for NULL. Whoever knows it can extend and release the lock: treat it like a password. Since 0.1. */
 RL_API const char *rl_lock_token(const rl_lock *lock);
 
+/* A digest of the token, which is safe to show; as 16 hex digits it is the holder_id of reports. 0 for NULL. Since 0.4. */
+RL_API uint64_t rl_lock_holder_id(const rl_lock *lock);
+
 /* The name as given to the acquisition, with a NUL appended, *ret_len (may be NULL) its length. Belongs to the handle.
  * NULL for NULL. Since 0.1. */
 RL_API const void *rl_lock_name(const rl_lock *lock, size_t *ret_len);
@@ -540,7 +555,12 @@ RL_API int rl_lock_permit(const rl_lock *lock);
  *
  * The handles may end in any order, and the last one ends the lock. Releasing another one sends nothing, and returns RL_OK, or RL_LOST if
  * the lease is over. Each has its own on_event, but they share rl_lock_lost_fd. rl_lock_stop_renewing and rl_release_after are RL_E_INVALID
- * while the lock has other handles. Re-entries that succeed, and their releases, are neither counted nor logged. */
+ * while the lock has other handles. Re-entries that succeed, and their releases, are neither counted nor logged.
+ *
+ * A request that has waited for a second while its owner holds other locks looks for a cycle of waiting owners, in any processes. One request
+ * of a cycle, chosen at random, ends with RL_E_DEADLOCK. Its owner keeps its locks, and must release them for the others to go on. The report,
+ * rl_last_error and the log name the cycle. If all its requests have keep_waiting, each blocking call instead gets an RL_EVENT_WAITING with
+ * that status and report. A cycle that is reported has existed; redlatch(7), DEADLOCKS, says which ones are not found. */
 
 /* ---- Holding a lock for longer than one lease ------------------------------------------------------------------------------------
  * With rl_request.renew the library extends the lease by itself after about a third of it, and tries again while that fails. Nodes that

@@ -55,6 +55,26 @@ typedef void rl_holder_cb(const rl_node_result *holder, void *user_data);
 RL_API RL_CHECK int rl_find_holders(rl_client *client, size_t node, const void *name, size_t name_len, uint64_t *cursor,
                                     rl_holder_cb *found, void *user_data, rl_report *report);
 
+/* What one holder of a name is waiting for. It and its name live until the callback returns. Since 0.4. */
+typedef struct rl_wait {
+    size_t size;         /* growth rule as for rl_options, but written by the library */
+    uint64_t holder;     /* its rl_lock_holder_id */
+    const char *name;    /* the lock that it waits for, cut and escaped like the name of a log record */
+    uint32_t names;      /* more than 1 for rl_acquire_all; then `name` is the first */
+    uint32_t deadlocked; /* 1 = it is in a cycle that no request may break (rl_request.keep_waiting) */
+} rl_wait;
+typedef void rl_wait_cb(const rl_wait *wait, void *user_data);
+
+/* Lists what the holders of a name are waiting for. Only owners that have waited for a second are known, and a wait that has ended may be
+ * listed for a few seconds more. It changes nothing, and takes one round trip.
+ *
+ * name, name_len: as in rl_request. found: called before this returns, in this thread; it may call the library. report: may be NULL.
+ *
+ * Returns RL_OK; RL_E_NO_QUORUM, RL_E_AUTH: too few nodes answered, or they refused; RL_E_INVALID (NULL, a wrong name); RL_E_NO_MEMORY;
+ * RL_E_FORKED. Blocks for at most node_timeout_ms. Thread-safe. Since 0.4. */
+RL_API RL_CHECK int rl_find_waits(rl_client *client, const void *name, size_t name_len, rl_wait_cb *found, void *user_data,
+                                  rl_report *report);
+
 #ifdef __cplusplus
 }
 #endif

@@ -35,7 +35,10 @@ enum rl_log_kind {
     RL_LOG_MIXED_TTLS = 1 << 15,
     /* The Sentinels know of more Sentinels than a URL without ?sentinels= lists, so the others can fail over unnoticed. name is the
      * URL's first host and its service. A client logs that once for each URL. Since 0.4. */
-    RL_LOG_UNLISTED_SENTINELS = 1 << 16
+    RL_LOG_UNLISTED_SENTINELS = 1 << 16,
+    /* The acquisition `id` is in a cycle of waiting owners. There is one record for each, beginning with its own: `holder` holds `name`, and
+     * waits for the name of the next record; the last waits for that of the first. step counts them from 1. Since 0.4. */
+    RL_LOG_DEADLOCK = 1 << 17
 };
 
 typedef struct rl_log_record {
@@ -54,7 +57,7 @@ typedef struct rl_log_record {
     int32_t result;       /* enum rl_result (redlatch_stats.h): of what has ended */
     int32_t reason;       /* enum rl_lost_reason */
     int32_t sys_errno;    /* of a connection; 0 = none, as when the server closed it */
-    uint32_t step;        /* enum rl_election_event_kind (redlatch_election.h) */
+    uint32_t step;        /* enum rl_election_event_kind (redlatch_election.h), or the place in a deadlock's cycle */
     char correlation[64]; /* that of the request, or "" */
     char name[96];        /* of the lock (of several the first), cut if longer; bytes that are not printable ASCII, and %, as %xx */
     /* In RL_LOG_UNLISTED_SENTINELS, the Sentinels know of so many, and the URL lists so many. Since 0.4. */

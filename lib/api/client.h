@@ -6,6 +6,7 @@
 #include "api/held.h"
 #include "api/owners.h"
 #include "api/report.h"
+#include "deadlock/detector.h"
 #include "election/elect.h"
 #include "engine/engine.h"
 #include "env/options.h"
@@ -31,6 +32,7 @@ struct rli_client {
     pthread_cond_t told;
     _Atomic uint32_t watchers; /* ... as do threads inside rl_lock_wait_lost */
     struct rli_owners owners;
+    struct rli_detector detector;
 };
 
 /* Fills *client, which is zeroed. Returns as rl_client_new; nothing to free unless RL_OK. */

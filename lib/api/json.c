@@ -15,7 +15,7 @@ static const char *kind_of(uint32_t kind)
     static const char *const kinds[] = {
         "acquired",           "not_acquired", "attempt", "extended", "renewed",   "jeopardy", "recovered",       "lost",
         "released",           "freed",        "own",     "node_up",  "node_down", "election", "primary_changed", "mixed_ttls",
-        "unlisted_sentinels",
+        "unlisted_sentinels", "deadlock",
     };
     size_t i = kind ? (size_t)__builtin_ctz(kind) : 32;
     return i < sizeof kinds / sizeof *kinds ? kinds[i] : "unknown";
@@ -116,7 +116,9 @@ size_t rl_log_text(const rl_log_record *record, char *buffer, size_t size)
         add_string(&line, ",\"result\":", rli_result_names[record->result & (RL_RESULTS - 1)]);
         add_ms(&line, ",\"took_ms\":", record->took_ns);
     }
-    if (record->step)
+    if (record->kind == RL_LOG_DEADLOCK)
+        add_number(&line, ",\"place\":", record->step);
+    else if (record->step)
         add_string(&line, ",\"step\":", step_of(record->step));
     if (record->reason)
         add_string(&line, ",\"reason\":", rli_reason_names[record->reason & (RL_REASONS - 1)]);

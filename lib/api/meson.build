@@ -26,4 +26,5 @@ redlatch_sources += files(
   'snapshot.c',
   'stats.c',
   'status.c',
+  'waits.c',
 )

@@ -212,6 +212,25 @@ int rli_acquisition_begin(struct rli_client *client, const rl_request *request, 
     return status == RL_E_NO_MEMORY ? rli_op_not_begun(&client->engine, RLI_OP_ACQUIRE, request, status) : status;
 }
 
+static void list_locks(struct rli_wait *wait, void *owner)
+{
+    for (const struct rli_hold *hold = ((struct rli_owner *)owner)->holds; hold; hold = hold->next)
+        rli_wait_add_lock(wait, hold->lock);
+}
+
+void rli_acquisition_watch(struct rli_acquisition *acquisition, struct rli_op *op, const rl_request *request)
+{
+    if (acquisition->owner->holds || request->enclosing_count)
+        acquisition->wait = rli_wait_begin(&acquisition->client->detector, op, request, list_locks, acquisition->owner);
+}
+
+const char *rli_owner_take_cycle(struct rli_client *client, uint64_t owner)
+{
+    struct rli_wait *wait = rli_owner_get(&client->owners, owner)->acquisition->wait;
+
+    return wait ? rli_wait_take_cycle(wait) : NULL;
+}
+
 /* Like any acquisition, a re-entry succeeds only if enough of the lease is left when the caller gets it (S1.4). */
 static int status_of_reentry(struct rli_client *client, rl_lock *lock)
 {
@@ -238,6 +257,23 @@ static void undo_reentry(struct rli_acquisition *acquisition)
     rli_client_take_handle(client, lock);
 }
 
+static void set_cause(const struct rli_client *client, rl_report *report, const char *text)
+{
+    rli_report_set_cause(report, text);
+    if (!client->env.on_loop)
+        rli_cause_text(text);
+}
+
+static void end_wait(const struct rli_acquisition *acquisition, int status, rl_report *report)
+{
+    const char *cycle = rli_wait_take_cycle(acquisition->wait);
+
+    if (cycle && status == RL_E_DEADLOCK)
+        set_cause(acquisition->client, report, cycle);
+    if (rli_wait_end(acquisition->wait))
+        acquisition->client->flush(acquisition->client);
+}
+
 static void explain(const struct rli_acquisition *acquisition, int status, rl_report *report)
 {
     char text[256];
@@ -248,9 +284,7 @@ static void explain(const struct rli_acquisition *acquisition, int status, rl_re
              status == RL_LOST         ? "which is lost: end its handles first"
              : status == RL_E_TOO_SLOW ? "but less than min_validity_ms of the lease is left"
                                        : "in a mode that keeps this request out");
-    rli_report_set_cause(report, text);
-    if (!acquisition->client->env.on_loop)
-        rli_cause_text(text);
+    set_cause(acquisition->client, report, text);
 }
 
 static void add_lock(struct rli_acquisition *acquisition, rl_lock *lock)
@@ -281,6 +315,8 @@ int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_repo
         undo_reentry(acquisition);
     }
     explain(acquisition, status, report);
+    if (acquisition->wait)
+        end_wait(acquisition, status, report);
     acquisition_free(acquisition);
     return status;
 }

@@ -14,7 +14,8 @@ struct rli_acquisition {
     struct rli_owner *owner;
     struct rli_hold *hold; /* the lock that is re-entered, or room for a new one; NULL if the request fails at once */
     rl_lock *alias;
-    bool is_local; /* The servers are not asked, and `status` is the result. */
+    struct rli_wait *wait; /* NULL: deadlocks are not looked for */
+    bool is_local;         /* The servers are not asked, and `status` is the result. */
     int status;
     char held[96];         /* if it is local: the name of the owner's lock, for messages */
     rl_event_cb *on_event; /* of the request */
@@ -27,7 +28,13 @@ struct rli_acquisition {
 int rli_acquisition_begin(struct rli_client *client, const rl_request *request, const struct rli_names *names,
                           struct rli_acquisition **ret_acquisition, int *ret_fault);
 
-/* Ends and frees it. status and *lock are what the operation came to; without one, RL_OK or why it was not wanted, and NULL. Returns
+/* Has the detector watch the operation, which is about to start, if the owner holds anything. */
+void rli_acquisition_watch(struct rli_acquisition *acquisition, struct rli_op *op, const rl_request *request);
+
+/* For a request of this owner that is waiting: returns the text of a cycle that it has not been told of, or NULL. */
+const char *rli_owner_take_cycle(struct rli_client *client, uint64_t owner);
+
+/* Ends and frees the acquisition. status and *lock are what the operation came to; without one, RL_OK or why it was not wanted, and NULL. Returns
  * the caller's status, sets *lock to the caller's handle or NULL, and adds the cause of a failure to the report unless that is NULL. */
 int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_report *report, rl_lock **lock);
 

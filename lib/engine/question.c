@@ -211,6 +211,18 @@ struct rli_op *rli_op_new_ask(struct rli_engine *engine, const rl_lock *lock, en
                                             .ttl = lock->ttl});
 }
 
+struct rli_op *rli_op_new_edges(struct rli_engine *engine, struct rli_name key, bool queue, const char *operation,
+                                const char *argument)
+{
+    return query_new(engine, &(struct spec){.kind = RLI_EDGES,
+                                            .verdict = rli_verdict_quorum,
+                                            .key = key,
+                                            .token = {operation, strlen(operation)},
+                                            .value = {argument, strlen(argument)},
+                                            .prefix_len = engine->env->prefix_len,
+                                            .queue = queue});
+}
+
 /* The node supplies the command, so the subject is empty. */
 struct rli_op *rli_op_new_vouch(struct rli_engine *engine)
 {

@@ -36,6 +36,9 @@ struct rli_op *rli_op_new_leader(struct rli_engine *engine, const void *name, si
 /* RLI_LEADER, RLI_PROCLAIM or RLI_SHORTEN with the key and token of a lock, which need not outlive this call. */
 struct rli_op *rli_op_new_ask(struct rli_engine *engine, const rl_lock *lock, enum rli_kind kind, const char *value,
                               size_t value_len);
+/* One operation of edges.lua on a whole key, and with `queue` on its queue. */
+struct rli_op *rli_op_new_edges(struct rli_engine *engine, struct rli_name key, bool queue, const char *operation,
+                                const char *argument);
 struct rli_op *rli_op_new_vouch(struct rli_engine *engine);
 
 /* For the constructors above: an operation with a zeroed machine; and the room behind it, for two numbers per node. */

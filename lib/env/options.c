@@ -263,6 +263,16 @@ static int fault_of_renewal(const rl_request *r, const struct rli_terms *terms)
     return r->renew && !rli_renewal_fits(terms, rli_from_ms(r->ttl_ms)) ? RL_FAULT_RENEW_TTL : RL_FAULT_NONE;
 }
 
+static bool enclosing_is_fine(const rl_request *request, bool with_prefix)
+{
+    if (!request->owner || request->keep_waiting > 1 || (request->enclosing_count && !request->enclosing))
+        return false;
+    for (uint32_t i = 0; i < request->enclosing_count; i++)
+        if (fault_of_name(request->enclosing[i].name, request->enclosing[i].name_len, with_prefix))
+            return false;
+    return true;
+}
+
 int rli_request_fault(const rl_request *request, const struct rli_terms *terms, bool with_prefix)
 {
     int fault = fault_of_name(request->name, request->name_len, with_prefix);
@@ -288,6 +298,8 @@ int rli_request_fault(const rl_request *request, const struct rli_terms *terms, 
         return RL_FAULT_PERMITS;
     if (request->group && request->group >= terms->groups)
         return RL_FAULT_GROUP;
+    if ((request->keep_waiting | request->enclosing_count) && !enclosing_is_fine(request, with_prefix))
+        return RL_FAULT_ENCLOSING;
     if (!delay_is_fine(request, terms))
         return RL_FAULT_LOCK_DELAY;
     if (terms->longest && rli_from_ms(request->ttl_ms) + rli_request_delay(request, terms) > terms->longest)

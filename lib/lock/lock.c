@@ -6,6 +6,7 @@
 #include "lock/lock.h"
 
 #include "os/port.h"
+#include "proto/digest.h"
 #include "proto/sidekey.h"
 
 #include <assert.h>
@@ -455,6 +456,12 @@ int64_t rl_lock_remaining_ms(const rl_lock *lock)
 const char *rl_lock_token(const rl_lock *lock)
 {
     return lock ? rli_lock_token(rli_lock_of(lock)) : NULL;
+}
+
+uint64_t rl_lock_holder_id(const rl_lock *lock)
+{
+    lock = rli_lock_of(lock);
+    return lock ? rli_digest(rli_lock_token(lock), lock->token_len) : 0;
 }
 
 const void *rl_lock_name(const rl_lock *lock, size_t *ret_len)

@@ -88,6 +88,7 @@ static const uint8_t begins_with[RLI_SCRIPTS] = {
     [RLI_SCRIPT_PROCLAIM] = COUNTER | TOKEN,
     [RLI_SCRIPT_SHORTEN] = QUEUE | TOKEN,
     [RLI_SCRIPT_LEADER] = COUNTER,
+    [RLI_SCRIPT_EDGES] = QUEUE | TOKEN,
 };
 
 void rli_arg_legacy_keys(struct rli_command *command, const char *legacy)
@@ -215,7 +216,8 @@ RLI_COLD void rli_command_request(struct rli_command *command, enum rli_kind kin
         rli_arg_eval(command, kind == RLI_LEADER ? RLI_SCRIPT_LEADER : RLI_SCRIPT_TRY_QUEUE, whole_script, subject);
         break;
     case RLI_SHORTEN:
-        rli_arg_eval(command, RLI_SCRIPT_SHORTEN, whole_script, subject);
+    case RLI_EDGES: /* the operation is in the place of the token */
+        rli_arg_eval(command, kind == RLI_EDGES ? RLI_SCRIPT_EDGES : RLI_SCRIPT_SHORTEN, whole_script, subject);
         rli_arg(command, subject->value, subject->value_len);
         break;
     case RLI_PTTL:

@@ -42,6 +42,7 @@ enum rli_script_id {
     RLI_SCRIPT_SHARE,     /* read locks and permits */
     RLI_SCRIPT_MIGRATING, /* of rl_client_check */
     RLI_SCRIPT_RESTORE,   /* of planned maintenance */
+    RLI_SCRIPT_EDGES,     /* deadlock detection */
     RLI_SCRIPTS
 };
 

@@ -25,6 +25,7 @@ INTERFACES = {
     "lock": {"lock.h"},
     "engine": {"engine.h"},
     "election": {"elect.h"},
+    "deadlock": {"detector.h"},
     "io": {"io.h"},
     "maintenance": {"maintenance.h"},
     "api": {"callback.h"},

@@ -1,0 +1,6 @@
+# SPDX-License-Identifier: MIT
+redlatch_sources += files(
+  'detector.c',
+  'edge.c',
+  'graph.c',
+)
