@@ -131,6 +131,42 @@ static void blocking_traced(const char *urls, bool no_wait, const char *kind, lo
     rl_client_free(ours.client);
 }
 
+static rl_lock *acquire_for_owner(rl_client *client, const char *name)
+{
+    rl_request request;
+    rl_lock *lock;
+    rl_request_init(&request);
+    request.name = name;
+    request.name_len = strlen(name);
+    request.ttl_ms = 600000;
+    request.wait_ms = RL_FOREVER;
+    request.owner = RL_OWNER_THREAD;
+    if (rl_acquire_with(client, &request, NULL, &lock) != RL_OK)
+        die("an owner did not get its lock");
+    return lock;
+}
+
+/* Each cycle also re-enters the outer lock. */
+static void owner_traced(const char *urls, long cycles)
+{
+    rl_client *client = client_or_die(urls, NULL);
+    rl_lock *outer = acquire_for_owner(client, "bench-outer");
+    for (long i = 0; i < cycles; i++) {
+        release_or_die(acquire_for_owner(client, OUR_NAME), 0);
+        release_or_die(acquire_for_owner(client, "bench-outer"), 0);
+    }
+    release_or_die(outer, 0);
+    rl_client_free(client);
+}
+
+void count_calls_of_owner(struct report *report, struct nodes *nodes)
+{
+    struct calls with, without;
+    if (count_calls(nodes, CALLS_OWNER, &with) && count_calls(nodes, CALLS_BLOCKING, &without))
+        report_goal(report, "P1", AT_MOST, 0, 0.2, (double)(long)((with.calls - without.calls) * 10) / 10,
+                    "further system calls a cycle with an owner");
+}
+
 static void raw_traced(struct nodes *nodes, bool wait, int outstanding, long cycles)
 {
     struct samples latencies = {0};
@@ -182,6 +218,8 @@ void calls_traced(const char *kind_and_cycles, const char *urls)
     } else if (outstanding) {
         loop_traced(!strncmp(kind, CALLS_DESCRIPTOR, sizeof CALLS_DESCRIPTOR - 1), urls, outstanding, (int)(cycles / outstanding));
 #endif
+    } else if (!strcmp(kind, CALLS_OWNER)) {
+        owner_traced(urls, cycles);
     } else {
         blocking_traced(urls, !wait, kind, cycles);
     }

@@ -9,12 +9,13 @@
 #include "nodes.h"
 #include "report.h"
 
-/* What a traced run does over and over; with "raw-" before it, what it is compared with (not for fence and bare): */
+/* What a traced run does over and over; with "raw-" before it, what it is compared with (not for fence, bare and owner): */
 #define CALLS_RAW "raw-"
 #define CALLS_BLOCKING "blocking"     /* acquire and release with its answer */
 #define CALLS_NO_WAIT "no-wait"       /* the release's answer is not waited for */
 #define CALLS_FENCE "fence"           /* blocking, with RL_FENCE_QUORUM */
 #define CALLS_BARE "bare"             /* blocking, with bare_options */
+#define CALLS_OWNER "owner"           /* blocking, for an owner that holds another lock and would wait for ever */
 #define CALLS_LOOP "loop"             /* "loop256": so many outstanding on a libevent loop; a power of two up to 1,024 */
 #define CALLS_DESCRIPTOR "descriptor" /* the same behind the descriptor of rl_async_open */
 
@@ -28,6 +29,8 @@ bool count_calls(struct nodes *nodes, const char *kind, struct calls *ret_calls)
 
 /* Instructions that the client executes in a cycle, counted by callgrind. 0: valgrind is missing. */
 double count_instructions(struct nodes *nodes, const char *kind);
+
+void count_calls_of_owner(struct report *report, struct nodes *nodes); /* against a cycle without one */
 
 /* The traced run of a loop, which is in loop.c. */
 void loop_traced(bool descriptor, const char *urls, int outstanding, int rounds);

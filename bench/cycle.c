@@ -317,6 +317,7 @@ void scenario_counts(struct bench *bench)
             count_commands(bench, &nodes, &ours);
             rl_client_free(ours.client);
             judge_instructions(bench, &nodes);
+            count_calls_of_owner(&bench->report, &nodes);
             count_calls_of_trust(&bench->report, &nodes);
 #ifdef BENCH_EVENT
             count_calls_of_descriptor(&bench->report, &nodes);
