@@ -34,6 +34,8 @@ static bool set_environment(const struct run *run, const struct grant *grant)
     unsetenv("REDLATCH_TOKEN");
     if (run->options->export_token && *grant->token)
         setenv("REDLATCH_TOKEN", grant->token, 1);
+    if (grant->holder && !enclosing_add_holder(grant->holder, run->name))
+        return false;
     return !*grant->token || enclosing_add(grant->token, grant->fence, grant->ttl_ms);
 }
 

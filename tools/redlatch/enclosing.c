@@ -1,35 +1,80 @@
 /* SPDX-License-Identifier: MIT */
-/* enclosing.c - reads and writes REDLATCH_HELD. */
+/* enclosing.c - reads and writes REDLATCH_HELD and REDLATCH_HOLDERS. */
 #include "enclosing.h"
 
+#include "escape.h"
+#include "servers.h"
+
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #define HELD_VARIABLE "REDLATCH_HELD"
-enum { HELD_DIGITS = 8, LOOKS = 3, LOOK_INTERVAL_MS = 50 };
+#define HOLDERS_VARIABLE "REDLATCH_HOLDERS"
+enum { HELD_DIGITS = 8, ID_DIGITS = 16, LOOKS = 3, LOOK_INTERVAL_MS = 50 };
 
-static const char *entries(void)
+static const char *entries(const char *variable)
 {
-    const char *held = getenv(HELD_VARIABLE);
-    return held ? held : "";
+    const char *value = getenv(variable);
+    return value ? value : "";
 }
 
-bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms)
+static bool prepend(const char *variable, const char *entry)
 {
     char *all;
 
-    if (asprintf(&all, "%.*s:%lld:%lld %s", HELD_DIGITS, token, (long long)fence, (long long)ttl_ms, entries()) < 0)
+    if (asprintf(&all, "%s %s", entry, entries(variable)) < 0)
         return false;
-    bool added = setenv(HELD_VARIABLE, all, 1) == 0; /* NOLINT(concurrency-mt-unsafe): the command's process has one thread */
+    bool added = setenv(variable, all, 1) == 0; /* NOLINT(concurrency-mt-unsafe): the command's process has one thread */
     free(all);
     return added;
 }
 
+bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms)
+{
+    char entry[64];
+
+    snprintf(entry, sizeof entry, "%.*s:%lld:%lld", HELD_DIGITS, token, (long long)fence, (long long)ttl_ms);
+    return prepend(HELD_VARIABLE, entry);
+}
+
+bool enclosing_add_holder(uint64_t holder, const char *name)
+{
+    char entry[ID_DIGITS + 1 + 4 * RL_MAX_NAME + 1];
+    size_t length = (size_t)snprintf(entry, sizeof entry, "%016" PRIx64 ":", holder);
+
+    escape(entry + length, sizeof entry - length, name, strlen(name), " \\");
+    return prepend(HOLDERS_VARIABLE, entry);
+}
+
+/* The variable is only a hint, and may be about another prefix, so an entry that makes no sense here is skipped. */
+void *enclosing_declare(rl_request *request)
+{
+    const char *value = entries(HOLDERS_VARIABLE);
+    size_t size = strlen(value) + 1, most = size / (ID_DIGITS + 2);
+    rl_enclosing *locks = most ? malloc(most * sizeof *locks + size) : NULL;
+    char *rest;
+
+    if (!locks)
+        return NULL;
+    for (char *entry = strtok_r(memcpy(locks + most, value, size), " ", &rest); entry; entry = strtok_r(NULL, " ", &rest)) {
+        if (strspn(entry, "0123456789abcdef") != ID_DIGITS || entry[ID_DIGITS] != ':')
+            continue;
+        char *name = entry + ID_DIGITS + 1;
+        unescape(name);
+        if (!servers_name_fault(name))
+            locks[request->enclosing_count++] = (rl_enclosing){name, strlen(name), strtoull(entry, NULL, 16)};
+    }
+    request->enclosing = locks;
+    request->owner = RL_OWNER_THREAD;
+    return locks;
+}
+
 bool enclosing_exists(void)
 {
-    return *entries() != '\0';
+    return *entries(HELD_VARIABLE) != '\0';
 }
 
 /* Version 0.2 truncates a long variable, so a fencing token counts only if a colon follows it. */
@@ -45,7 +90,7 @@ static struct enclosing read_numbers(const char *text)
 
 bool enclosing_is(const struct holder *holder, struct enclosing *ret)
 {
-    for (const char *at = entries(); *at; at += strspn(at, " ")) {
+    for (const char *at = entries(HELD_VARIABLE); *at; at += strspn(at, " ")) {
         if (strcspn(at, ": ") == HELD_DIGITS && strncmp(at, holder->token, HELD_DIGITS) == 0) {
             if (ret)
                 *ret = read_numbers(at + HELD_DIGITS);

@@ -2,7 +2,9 @@
 /* enclosing.h - tells a nested `redlatch run` which locks the enclosing runs hold.
  *
  * REDLATCH_HELD has an entry "<digits>:<fencing token>:<ttl in ms>" for each, separated by spaces. The digits are the first eight of
- * the token, so the rest stays hard to guess. Version 0.2 writes and searches for the digits alone. */
+ * the token, so the rest stays hard to guess. Version 0.2 writes and searches for the digits alone.
+ *
+ * REDLATCH_HOLDERS has an entry "<holder id>:<escaped name>" for each, which is what deadlock detection needs. */
 #ifndef TOOL_ENCLOSING_H
 #define TOOL_ENCLOSING_H
 
@@ -14,6 +16,13 @@ struct enclosing {
 
 /* Adds a lock to the environment. Returns false if out of memory. */
 bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms);
+
+/* The same for REDLATCH_HOLDERS. */
+bool enclosing_add_holder(uint64_t holder, const char *name);
+
+/* Makes the enclosing runs' locks count as the request's own in deadlock detection. Returns the memory that the request then refers to,
+ * which the caller frees, or NULL if there are none or there is no memory. */
+void *enclosing_declare(rl_request *request);
 
 /* Was this process started under a `redlatch run`? */
 bool enclosing_exists(void);

@@ -182,6 +182,38 @@ void holders_find(rl_client *client, const char *name, size_t length, const rl_r
     arrange(ret, rl_report_count(report));
 }
 
+/* An enclosing run may have several nested ones that wait. One that is in a deadlock matters most. */
+static void note_wait_of(struct holder *holder, const rl_wait *wait)
+{
+    if (strtoull(holder->id, NULL, 16) != wait->holder || holder->deadlocked)
+        return;
+    snprintf(holder->waits_for, sizeof holder->waits_for, "%s", wait->name);
+    holder->wanted_names = wait->names;
+    holder->deadlocked = wait->deadlocked;
+}
+
+static void note_wait(const rl_wait *wait, void *user_data)
+{
+    struct holders *holders = user_data;
+
+    note_wait_of(&holders->main, wait);
+    for (size_t i = 0; i < holders->held; i++)
+        note_wait_of(&holders->at[i], wait);
+}
+
+void holders_find_waits(rl_client *client, const char *name, size_t length, struct holders *holders)
+{
+    int ignored = holders->held ? rl_find_waits(client, name, length, note_wait, holders, NULL) : RL_OK;
+
+    (void)ignored;
+    for (size_t i = 0; i < holders->held && !holders->main.deadlocked; i++) /* A summary must show a deadlock of any holder. */
+        if (holders->at[i].deadlocked) {
+            uint32_t others = holders->main.others;
+            holders->main = holders->at[i];
+            holders->main.others = others;
+        }
+}
+
 void holders_free(struct holders *holders)
 {
     free(holders->at);

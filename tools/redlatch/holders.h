@@ -16,6 +16,10 @@ struct holder {
     enum mode { MODE_EXCLUSIVE, MODE_SHARED, MODE_PERMIT } mode;
     int permit;     /* with MODE_PERMIT */
     bool forgotten; /* no majority has a holder, but a grace period runs for another left_ms */
+    /* Only holders_find_waits sets these. */
+    char waits_for[96];    /* an escaped name; "" = none is known */
+    uint32_t wanted_names; /* of which that is the first */
+    bool deadlocked;
 };
 
 /* Reads the holder from the report of rl_inspect. */
@@ -34,6 +38,10 @@ struct holders {
 /* Lists the holders, given the report of rl_inspect for this name. Only servers with several holders are asked again. Without
  * readers and permits, the list has at most `main`. Free it with holders_free. */
 void holders_find(rl_client *client, const char *name, size_t length, const rl_report *report, struct holders *ret);
+
+/* Adds what each holder is waiting for. That is only a hint, so errors are ignored. */
+void holders_find_waits(rl_client *client, const char *name, size_t length, struct holders *holders);
+
 void holders_free(struct holders *holders);
 
 #endif

@@ -110,6 +110,7 @@ struct grant lease_grant(const struct run *run, const struct lease *lease)
     const char *token = lease->lock ? rl_lock_token(lease->lock) : "";
     struct enclosing outer;
 
+    grant.holder = rl_lock_holder_id(lease->lock);
     if (lease->reentered && enclosing_is(&lease->outer, &outer)) {
         token = lease->outer.token;
         label = strchr(token, ':') ? strchr(token, ':') + 1 : "";

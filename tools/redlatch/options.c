@@ -46,6 +46,8 @@ static const struct row rows[] = {
     {0, "shared", NULL, "take a read lock, which excludes only the exclusive lock", RUN | LOCK, SET, AT(shared), 1, 0},
     {0, "permits", "K", "take one of the K permits of a semaphore", RUN | LOCK, NUMBER, AT(permits), 1, RL_MAX_PERMITS},
     {0, "reenter", NULL, "use the lock of an enclosing run, if it holds NAME", RUN, SET, AT(reenter), 1, 0},
+    {0, "break-deadlock", NULL, "inside another run, exit with status 75 to end a deadlock", RUN | LOCK, SET, AT(break_deadlock), 1,
+     0},
     {'g', "grace", "TIME", "time between the stop signal and SIGKILL (default: 5s)", RUN | ELECT, DURATION, AT(grace_ms), 0,
      LONGEST},
     {'s', "signal", "SIGNAL", "signal that stops COMMAND (default: TERM)", RUN | ELECT, SIGNAL, AT(signal), 0, 0},

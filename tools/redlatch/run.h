@@ -59,7 +59,8 @@ enum { CANCELED = -1 };
 /* What the command is told when it may begin. */
 struct grant {
     int64_t fence, ttl_ms;
-    int permit; /* -1 = none */
+    uint64_t holder; /* its id; 0 if this run holds no lock of its own */
+    int permit;      /* -1 = none */
     char token[200], label[200];
 };
 

@@ -48,6 +48,7 @@ static int look_at(rl_client *client, const char *name, rl_report *report, struc
 static void list_holders(rl_client *client, struct look *look)
 {
     holders_find(client, look->name, look->name_len, look->report, &look->all);
+    holders_find_waits(client, look->name, look->name_len, &look->all);
     look->holder = look->all.main;
 }
 
@@ -86,6 +87,8 @@ static void print_json_holders(const struct holders *holders)
         json_text("id", holder->id);
         json_text("holder", holder->label);
         json_number("left_ms", holder->left_ms);
+        json_text("waits_for", holder->waits_for);
+        json_number("deadlocked", holder->deadlocked);
         json_close('}');
     }
     json_close(']');
@@ -161,10 +164,26 @@ static void print_state(const struct look *look)
         printf("   free for a ttl of up to %lld s; a longer one waits for the grace period", (long long)ms / 1000);
 }
 
+enum { WAIT_TEXT = 160 };
+
+/* Returns "" if the holder is not known to wait. */
+static const char *wait_words(const struct holder *holder, const char *before, char text[WAIT_TEXT])
+{
+    char more[32] = "";
+
+    if (!*holder->waits_for)
+        return "";
+    if (holder->wanted_names > 1)
+        snprintf(more, sizeof more, " and %u more", holder->wanted_names - 1);
+    snprintf(text, WAIT_TEXT, "%swaits for %s%s%s", before, holder->waits_for, more, holder->deadlocked ? " (DEADLOCK)" : "");
+    return text;
+}
+
 static void print_line(const struct look *look)
 {
     const struct holder *holder = &look->holder;
     const char *state = state_of(look);
+    char wait[WAIT_TEXT];
 
     print_escaped(look->name, look->name_len);
     print_state(look);
@@ -178,12 +197,14 @@ static void print_line(const struct look *look)
         printf("   %u wait", holder->waiting);
     print_count(&look->all, MODE_SHARED, "reader");
     print_count(&look->all, MODE_PERMIT, "permit");
-    putchar('\n');
+    puts(wait_words(holder, "   holder ", wait));
 }
 
 /* The first line says all about an exclusive holder. */
 static void print_holders(const struct holders *holders)
 {
+    char wait[WAIT_TEXT];
+
     for (size_t i = 0; i < holders->held; i++) {
         const struct holder *holder = &holders->at[i];
         if (holder->mode == MODE_EXCLUSIVE)
@@ -192,7 +213,8 @@ static void print_holders(const struct holders *holders)
             printf("  permit %d", holder->permit);
         else
             printf("  reader");
-        printf("   id %s   %s   %.1f s left\n", holder->id, *holder->label ? holder->label : "-", (double)holder->left_ms / 1000);
+        printf("   id %s   %s   %.1f s left%s\n", holder->id, *holder->label ? holder->label : "-", (double)holder->left_ms / 1000,
+               wait_words(holder, "   ", wait));
     }
 }
 
@@ -241,15 +263,16 @@ static void add_row(struct table *table, const struct look *look)
 {
     const struct holder *holder = &look->holder;
     bool first = table->count == 0;
+    char wait[WAIT_TEXT];
 
     for (size_t i = 0; first && i < COLUMNS; i++)
         table_addf(table, "%s", columns[i]);
     table_add(table, look->name, look->name_len);
     table_addf(table, "%s", state_of(look));
     if (holder->others)
-        table_addf(table, "%s and %u more", *holder->label ? holder->label : "-", holder->others);
+        table_addf(table, "%s and %u more%s", *holder->label ? holder->label : "-", holder->others, wait_words(holder, ", ", wait));
     else
-        table_addf(table, "%s", *holder->label ? holder->label : "-");
+        table_addf(table, "%s%s", *holder->label ? holder->label : "-", wait_words(holder, ", ", wait));
     table_addf(table, "%s", *holder->id ? holder->id : "-");
     if (holder->fence)
         table_addf(table, "%lld", (long long)holder->fence);

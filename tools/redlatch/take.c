@@ -91,6 +91,14 @@ static void end_wait_if_blocked(const rl_event *event)
     nested.was_blocked = blocked;
 }
 
+static void say_deadlock(const char *name, const rl_report *report, const char *outcome)
+{
+    char cycle[4096];
+
+    rl_report_format(report, cycle, sizeof cycle);
+    say("%s: deadlock, %s: %s", name, outcome, cycle);
+}
+
 /* Says once per outage why a wait makes no progress. With -v, also reports trouble with renewal. */
 static void on_event(rl_lock *lock, const rl_event *event, void *name)
 {
@@ -104,6 +112,10 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
                        (long long)event->remaining_ms);
     if (event->kind != RL_EVENT_WAITING)
         return;
+    if (event->status == RL_E_DEADLOCK) {
+        say_deadlock(name, event->report, "still waiting (see --break-deadlock)");
+        return;
+    }
     end_wait_if_blocked(event);
     if (event->status >= 0) {
         failing_since = -1;
@@ -167,6 +179,9 @@ static struct refusal refuse(const struct options *options, const char *name, in
     if (nested.blocked) {
         say("%s: already held by an enclosing redlatch run, which would wait for itself", name);
         refusal.code = EXIT_USAGE;
+    } else if (rc == RL_E_DEADLOCK) {
+        say_deadlock(name, report, "giving up");
+        refusal = (struct refusal){.code = EXIT_BUSY, .words = "deadlock"};
     } else if (rc == RL_BUSY) {
         refusal.code = (int)options->exit_busy;
         snprintf(refusal.words, sizeof refusal.words, "busy holder=\"%s\" left_ms=%lld",
@@ -199,7 +214,9 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
     struct holder holder = {.left_ms = -1};
     rl_report *report = NULL;
     int rc = rl_report_new(&report);
+    void *enclosing = enclosing_declare(request);
 
+    request->keep_waiting = enclosing && !options->break_deadlock;
     nested.client = client;
     nested.request = request;
     if (!rc && enclosing_exists())
@@ -225,6 +242,9 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
         *ret_refusal = refuse(options, name, rc, &holder, report);
     rl_cancel_free(request->cancel);
     request->cancel = NULL;
+    free(enclosing);
+    request->enclosing = NULL;
+    request->enclosing_count = 0;
     rl_report_free(report);
     return !rc;
 }
