@@ -4,6 +4,7 @@
 
 #include "os/port.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { MOST_READ = 1024, LEAST_RUN = 6 };
@@ -96,15 +97,28 @@ void rli_result_set(struct rli_result *result, const struct rli_answer *answer, 
     result->waiting = (uint32_t)answer->rank;
 }
 
+/* A password such as "redis" must not hide a host such as redis-0, so only the server's words are searched for it. */
+static char *escape_cause(const struct rli_failure *cause, const struct rli_url *node)
+{
+    char text[RLI_RESULT_TEXT], *theirs = rli_escape(cause->words + cause->own_len, cause->words_len - cause->own_len, node);
+
+    if (!theirs || !cause->own_len)
+        return theirs;
+    snprintf(text, sizeof text, "%.*s%s", (int)cause->own_len, cause->words, theirs);
+    rli_free(theirs);
+    return copy_of(text, strlen(text));
+}
+
 void rli_result_set_cause(struct rli_result *result, const struct rli_answer *answer, const struct rli_failure *cause,
                           const struct rli_url *node)
 {
     struct rli_answer explained = *answer;
 
     explained.sys_errno = cause->sys_errno;
-    explained.text = cause->words_len ? cause->words : NULL;
-    explained.text_len = cause->words_len;
+    explained.text = NULL;
     rli_result_set(result, &explained, node);
+    if (cause->words_len)
+        result->text = escape_cause(cause, node);
     result->step = cause->step;
     result->hint = cause->hint;
     result->server = cause->server;

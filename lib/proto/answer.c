@@ -343,6 +343,7 @@ void rli_failure_note(struct rli_failure *failure, int outcome, int sys_errno, c
     failure->sys_errno = sys_errno;
     failure->denied = failure->misrouted = false;
     failure->step = failure->hint = 0;
+    failure->own_len = 0;
     failure->words_len = words_len < sizeof failure->words ? words_len : sizeof failure->words;
     if (failure->words_len)
         memcpy(failure->words, words, failure->words_len);

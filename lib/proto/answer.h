@@ -86,6 +86,7 @@ struct rli_failure {
     uint8_t hint;    /* enum rl_hint; topology/cause.c sets it */
     uint32_t server; /* the serial of the node at fault, as rli_voter_explain has found it */
     size_t words_len;
+    size_t own_len; /* This much of the words is the library's own, and needs no escaping or search for the password. */
     char words[RLI_MAX_WORDS];
 };
 

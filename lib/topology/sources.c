@@ -245,6 +245,7 @@ static void explain_source(const struct rli_sources *sources, const struct rli_s
     rli_failure_note(ret, why->outcome == RL_NODE_ERROR ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, why->sys_errno, words,
                      strlen(words));
     ret->denied = why->denied;
+    ret->own_len = ret->words_len > cause.words_len ? ret->words_len - cause.words_len : 0;
     ret->step = cause.step;
     ret->hint = cause.hint;
 }
@@ -617,6 +618,7 @@ void rli_sources_explain(const struct rli_sources *sources, struct rli_failure *
     rli_failure_note(ret, denied ? RL_NODE_ERROR : RL_NODE_UNREACHABLE, failure.outcome ? failure.sys_errno : ETIMEDOUT, words,
                      (size_t)length);
     ret->denied = denied;
+    ret->own_len = (size_t)rli_min(length - (int64_t)(failure.words_len - failure.own_len), (int64_t)ret->words_len);
     ret->step = RLI_STEP_DISCOVERY;
     ret->hint = failure.hint;
 }

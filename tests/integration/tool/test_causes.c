@@ -53,6 +53,8 @@ static const struct mistake mistakes[] = {
     {"needless password of the Sentinels", S, 0, .query = GOOD_SENTINELS, .status = RL_E_AUTH,
      .words = {"login: ERR AUTH", "sentinel_password"}},
     {"closed port", ALL, P | C, .target = CLOSED_PORT, .words = {"connect: Connection refused", "check the address"}},
+    {"closed port, and a password that is part of the host", S | C, S, .target = CLOSED_PORT, .login = ":127@",
+     .words = {"connect: Connection refused", "check the address"}},
     {"silent port", ALL, 0, .target = SILENT_PORT, .words = {"connect: timed out", "node_timeout_ms"}},
     {"unknown name", ALL, S, .target = UNKNOWN_NAME, .words = {"resolve: ", "db.none.test", "check the host name"}},
     {"slow name", ALL, P, .target = SLOW_NAME, .words = {"resolve: timed out", "db.stall.test", "DNS is slower"}},
