@@ -9,7 +9,7 @@
  *   CONNECTING  TCP and TLS are being set up with one address. If that fails, the next address gets its turn.
  *   GREETING    The handshake has been sent, and its replies or the verdict on the canary are awaited. The node returns to
  *               CONNECTING to try the next address, other credentials, another canary key, or a handshake without HELLO.
- *   READY       Requests are written. In the states above they wait.
+ *   READY       Requests are written. In the states above they wait, except that a poll follows AUTH at once.
  *   DRAINING    The connection was given up while it owed a reply that decides whether a key stays behind. It takes no
  *               request, and ends at the last reply, at the end of the stream, or after the clean-up timeout.
  *   UNROUTED    The node has no server and never leaves this state. It holds a voter's requests until they have a route.
@@ -70,9 +70,23 @@ RLI_COLD enum rli_connection_step rli_node_step(const struct rli_node *node)
     }
 }
 
+/* A poll that was written behind a handshake that fails waits again, and so shares the fate of the attempt. */
+static void take_back_polls(struct rli_node *node)
+{
+    for (struct rli_request *request; node->state == RLI_NODE_GREETING && (request = rli_queue_pop(&node->owed));) {
+        if (request->on_reply) /* It went with a poll, which writes it again. */
+            continue;
+        request->state = RLI_REQUEST_WAITING;
+        request->sent = RLI_GONE;
+        request->deadline = RLI_NEVER;
+        rli_queue_push(&node->waiting, request);
+    }
+}
+
 /* The driver is told to close what there is of a connection. */
 static void end_connection(struct rli_node *node)
 {
+    take_back_polls(node);
     rli_codec_free(node->conn.codec);
     node->conn = (struct rli_connection){0};
     node->trust.bare = false;
@@ -83,9 +97,9 @@ static void end_connection(struct rli_node *node)
 
 RLI_COLD static void disconnect(struct rli_node *node)
 {
+    end_connection(node);
     rli_node_enter(node, RLI_NODE_OFF);
     node->trust.intent = RLI_INTENT_READ;
-    end_connection(node);
 }
 
 /* The log hears of each change once, however many attempts fail. */

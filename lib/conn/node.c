@@ -191,6 +191,24 @@ static void greet_with_another_key(struct rli_node *node, rli_instant now)
     rli_node_give_up_connecting(node, now);
 }
 
+static void end_handshake(struct rli_node *node, rli_instant now)
+{
+    node->conn.suspended = node->provisional;
+    if (node->provisional)
+        return;
+    if (node->role == RLI_ROLE_PRIMARY && node->keeps_locks && node->conn.greeting.sight.redirected)
+        greet_with_another_key(node, now);
+    else if (node->role == RLI_ROLE_SOURCE || rli_node_recognizes(node, now))
+        ready(node, now);
+}
+
+RLI_COLD void rli_node_confirm(struct rli_node *node, rli_instant now)
+{
+    node->provisional = false;
+    if (node->conn.suspended)
+        end_handshake(node, now);
+}
+
 RLI_COLD static void greeted(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_connection *conn = &node->conn;
@@ -204,10 +222,7 @@ RLI_COLD static void greeted(struct rli_node *node, const struct rli_reply *repl
     case RLI_GREETED_SO_FAR:
         break;
     case RLI_GREETED_WHOLLY:
-        if (node->role == RLI_ROLE_PRIMARY && node->keeps_locks && conn->greeting.sight.redirected)
-            greet_with_another_key(node, now);
-        else if (node->role == RLI_ROLE_SOURCE || rli_node_recognizes(node, now))
-            ready(node, now);
+        end_handshake(node, now);
         break;
     case RLI_GREETED_NOT:
         rli_node_give_up_connecting(node, now);
@@ -410,7 +425,7 @@ static bool is_owed(const struct rli_node *node, const struct rli_reply *reply)
 /* A handshake without commands gets no reply, but a server may refuse the connection with an error. */
 static bool is_greeting_reply(const struct rli_node *node, const struct rli_reply *reply)
 {
-    return reply->type != RLI_PUSH && !node->trust.bare && !node->conn.pending.waits &&
+    return reply->type != RLI_PUSH && !node->trust.bare && !node->conn.pending.waits && !node->conn.suspended &&
            (node->conn.greeting.count || reply->type == RLI_ERROR);
 }
 
@@ -451,7 +466,8 @@ RLI_COLD static void take_by_reader(struct rli_node *node, const char *bytes, si
     struct rli_reply reply;
 
     while (wants_replies(node)) {
-        struct rli_map_parser *parser = node->owed.first && node->owed.first->owner ? node->parser : NULL;
+        bool is_for_request = node->state != RLI_NODE_GREETING && node->owed.first && node->owed.first->owner;
+        struct rli_map_parser *parser = is_for_request ? node->parser : NULL;
         enum rli_next next = fed ? rli_codec_next_map(node->conn.codec, parser, &reply) : RLI_NEXT_VIOLATION;
         if (next == RLI_NEXT_NONE)
             return;
@@ -584,6 +600,12 @@ static rli_instant given_up_at(const struct rli_node *node)
     return rli_add(rli_max(deadline, silent_at(node)), node->env->terms.node_timeout);
 }
 
+/* A poll changes nothing, so it goes out behind AUTH without waiting for that reply. */
+static bool may_poll_ahead(const struct rli_node *node)
+{
+    return node->state == RLI_NODE_GREETING && node->role == RLI_ROLE_SOURCE && node->waiting.first;
+}
+
 static rli_instant connection_deadline(const struct rli_node *node)
 {
     switch (node->state) {
@@ -592,7 +614,7 @@ static rli_instant connection_deadline(const struct rli_node *node)
     case RLI_NODE_CONNECTING:
         return rli_min(node->address_expires, node->retry_at);
     case RLI_NODE_GREETING:
-        return node->address_expires;
+        return may_poll_ahead(node) ? RLI_GONE : node->address_expires;
     case RLI_NODE_READY:
         return node->conn.overfull ? RLI_GONE : node->owed.first ? given_up_at(node) : RLI_NEVER;
     default:
@@ -650,6 +672,8 @@ void rli_node_tick(struct rli_node *node, rli_instant now)
         enrol_bare(node, now);
     } else if (node->state == RLI_NODE_GREETING && !node->conn.greeting.count) {
         ready(node, now);
+    } else if (may_poll_ahead(node)) {
+        send_waiting(node, UINT64_MAX, now);
     } else if (now >= connection_deadline(node)) {
         switch (node->state) {
         case RLI_NODE_OFF:

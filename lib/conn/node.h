@@ -42,6 +42,9 @@ bool rli_node_is_congested(const struct rli_node *node, rli_instant now);
 /* Is the node so far behind that it is left out of attempts that a quorum of others has room for? */
 bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now);
 
+/* A majority has named the server of a provisional node, whose handshake may now end. */
+void rli_node_confirm(struct rli_node *node, rli_instant now);
+
 /* Is the node late, or not connected again since it failed? */
 bool rli_node_out_of_reach(const struct rli_node *node, rli_instant now);
 void rli_node_new_login(struct rli_node *node, rli_instant now); /* the URL's credentials have changed */

@@ -121,6 +121,7 @@ struct rli_connection { /* zeroed when it ends */
     rli_instant greeted;      /* when the handshake was sent */
     bool misplaced;           /* its server says that the master is elsewhere: to be ended once nothing is owed */
     bool forbidden;           /* T8 allows none of the addresses */
+    bool suspended;           /* the handshake of a provisional node is answered, and waits for rli_node_confirm */
     bool consulted;           /* its canary is being read again, to learn whether all servers are new */
     int64_t server_ms;        /* of a primary: the last reading of its clock ... */
     int64_t canary_read_ms;   /* ... and the one before its canary was last found under a fresh poll (T11); 0 = never */
@@ -187,6 +188,7 @@ struct rli_node {
     enum rli_role role;
     bool keeps_locks;     /* locks can lie on its server, which therefore has a canary */
     bool sentinel;        /* its server is a Sentinel, which has credentials of its own */
+    bool provisional;     /* no majority has named its server yet, so its handshake stops before the verdict on the canary */
     bool has_epoch;       /* the canary names ... */
     uint8_t source_scope; /* enum rli_scope of the source that announced its address (T8) */
     uint64_t epoch;       /* ... this one (T5) */

@@ -425,22 +425,20 @@ static const struct rli_shard *predecessor_of(const struct rli_discovery *d, uin
     return owner_of(d, range->first);
 }
 
-static struct rli_shard *new_shard(struct rli_discovery *d, uint32_t index)
+static struct rli_shard *open_shard(struct rli_discovery *d, const struct rli_slot_map *map, uint32_t index)
 {
-    const struct rli_primary *primary = &d->scratch.primaries[index];
-    const struct rli_shard *predecessor = predecessor_of(d, index);
+    const struct rli_primary *primary = &map->primaries[index];
     struct rli_endpoint endpoint = {.host = primary->host, .port = primary->port, .source_scope = primary->source_scope};
     struct rli_shard *shard = rli_calloc(sizeof *shard);
     struct rli_node *node = shard ? rli_servers_add_at(d->sources.voter, &endpoint, RLI_ROLE_PRIMARY) : NULL;
 
     if (!node) {
         rli_free(shard);
-        d->incomplete = true;
         return NULL;
     }
     shard->node = node;
     shard->primary = *primary;
-    (void)name_canary(d, &d->scratch, index, shard, shard->canary);
+    (void)name_canary(d, map, index, shard, shard->canary);
     node->sink = &primary_sink;
     node->owner = d;
     node->keeps_locks = shard->canary[0];
@@ -448,8 +446,29 @@ static struct rli_shard *new_shard(struct rli_discovery *d, uint32_t index)
         node->canary_key = shard->canary;
     node->has_epoch = d->rules->has_epochs;
     node->epoch = primary->epoch;
-    if (predecessor)
-        rli_node_succeed(node, predecessor->node);
+    return shard;
+}
+
+/* Is the provisional shard exactly what open_shard would make for this primary of the new map? */
+static bool has_guessed(const struct rli_discovery *d, uint32_t index)
+{
+    const struct rli_primary *primary = &d->scratch.primaries[index], *guess = d->provisional ? &d->provisional->primary : NULL;
+    char key[RLI_CANARY_KEY];
+
+    if (!guess || !rli_same_primary(guess, primary) || guess->port != primary->port || strcmp(guess->host, primary->host) != 0)
+        return false;
+    (void)name_canary(d, &d->scratch, index, d->provisional, key);
+    return strcmp(key, d->provisional->canary) == 0;
+}
+
+static struct rli_shard *new_shard(struct rli_discovery *d, uint32_t index)
+{
+    const struct rli_shard *predecessor = predecessor_of(d, index);
+    struct rli_shard *shard = has_guessed(d, index) ? d->provisional : open_shard(d, &d->scratch, index);
+
+    d->incomplete |= !shard;
+    if (shard && predecessor)
+        rli_node_succeed(shard->node, predecessor->node);
     return shard;
 }
 
@@ -544,6 +563,42 @@ static void adopt(struct rli_discovery *d, rli_instant now)
         d->shards[i]->node->key_named_until = rli_add(d->sources.majority_started, RLI_POLL_VALIDITY);
 }
 
+/* ---- A handshake ahead of the first map ------------------------------------------------------ */
+
+/* A seed's answer is no majority, and the other primaries take two round trips to ask. Meanwhile a new client connects to the primary
+ * that the seed names for its first request. That node only reads: it gets no request, and judges no canary, before a majority
+ * names it. */
+static void guess_primary(struct rli_discovery *d, rli_instant now)
+{
+    struct rli_request *first = d->unrouted->waiting.first;
+
+    if (d->routes.primary_count || d->provisional || !first || !d->sources.running || !d->rules->poll.asks_primaries)
+        return;
+    const struct rli_slot_map *map = rli_sources_any_answer(&d->sources);
+    const struct rli_slot_range *range = map ? rli_slot_map_range(map, slot_of_request(d, first)) : NULL;
+
+    if (!range || !map->primaries[range->primary].port || !(d->provisional = open_shard(d, map, range->primary)))
+        return;
+    d->provisional->node->provisional = true;
+    rli_node_call(d->provisional->node, now);
+}
+
+/* This comes after the requests are dispatched, since what they intend decides what is done about the canary (R3). */
+static void settle_guess(struct rli_discovery *d, rli_instant now)
+{
+    struct rli_shard *shard = d->provisional;
+
+    if (!shard || (d->sources.running && !d->routes.primary_count))
+        return;
+    d->provisional = NULL;
+    if (index_of(d, shard->node) >= 0) {
+        rli_node_confirm(shard->node, now);
+    } else {
+        rli_node_retire(shard->node, now);
+        rli_free(shard);
+    }
+}
+
 /* ---- Canaries that wait for a poll (T3) ------------------------------------------------------ */
 
 static bool may_write_canary(const struct rli_discovery *d, const struct rli_shard *shard)
@@ -629,6 +684,8 @@ static void update(struct rli_sources *sources, rli_instant now)
     release_held(d, news, now);
     if (news.majority || news.ended || d->retry_at <= now || d->retry_at == RLI_NEVER)
         dispatch(d, news, now);
+    settle_guess(d, now);
+    guess_primary(d, now);
     if (!sources->running && (canary_waits || d->held || (d->unrouted->waiting.first && d->retry_at == RLI_NEVER)))
         sources->wanted = true;
     rli_sources_tick(sources, now);
@@ -836,6 +893,7 @@ void rli_discovery_close(struct rli_voter *voter, void (*drop)(struct rli_reques
     }
     for (uint32_t i = 0; i < d->routes.primary_count; i++)
         rli_free(d->owners[i]);
+    rli_free(d->provisional);
     rli_slot_map_free(&d->routes);
     rli_slot_map_free(&d->scratch);
     rli_sources_free(&d->sources);

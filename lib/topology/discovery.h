@@ -36,7 +36,8 @@ struct rli_discovery {
     struct rli_shard *owners[RLI_MAX_PRIMARIES]; /* of routes.primaries; NULL: no address or no memory */
     struct rli_shard *shards[RLI_MAX_PRIMARIES]; /* those on which locks can lie, by node id */
     uint32_t shard_count;
-    struct rli_node *unrouted; /* requests wait here for a route, or for their next try */
+    struct rli_shard *provisional; /* the guess of a client without routes, for the length of one poll; or NULL */
+    struct rli_node *unrouted;     /* requests wait here for a route, or for their next try */
     struct rli_held_reply *held, **last_held;
     rli_instant held_until; /* their earliest deadline */
     rli_instant retry_at;   /* for the requests that wait */

@@ -410,6 +410,14 @@ void rli_sources_want(struct rli_sources *sources, rli_instant now)
     rli_sources_tick(sources, now);
 }
 
+const struct rli_slot_map *rli_sources_any_answer(const struct rli_sources *sources)
+{
+    for (const struct rli_source *source = sources->first; source; source = source->next)
+        if (source->answered_in == sources->poll)
+            return &source->answer;
+    return NULL;
+}
+
 bool rli_sources_heard_from(struct rli_sources *sources, const struct rli_primary *primary)
 {
     const struct rli_source *source = find(sources, primary);
@@ -639,7 +647,7 @@ static void sent(struct rli_request *request, rli_instant now)
     const struct rli_sources *sources = node->owner;
     struct rli_source *source = request->owner;
     struct rli_map_source origin = {
-        .host = node->url->host, .port = node->url->port, .scope = (uint8_t)rli_address_scope(&node->worked)};
+        .host = node->url->host, .port = node->url->port, .scope = (uint8_t)rli_address_scope(&node->addresses[node->address])};
 
     request->deadline = rli_add(now, node_timeout(sources));
     source->sent_in = sources->poll;

@@ -82,6 +82,9 @@ void rli_sources_ask(struct rli_sources *sources, struct rli_source *source, rli
 /* Does an answer to the last poll give this very address for the primary? */
 bool rli_sources_announce(const struct rli_sources *sources, const struct rli_primary *primary);
 
+/* Returns any one answer to the last poll, or NULL. It is good for a guess, and for nothing else. */
+const struct rli_slot_map *rli_sources_any_answer(const struct rli_sources *sources);
+
 /* Has this primary of a cluster answered the last poll itself? */
 bool rli_sources_heard_from(struct rli_sources *sources, const struct rli_primary *primary);
 

@@ -274,7 +274,7 @@ static void t5_another_epoch_is_a_data_loss(void **state)
 struct remote_sentinel {
     int ends[2];
     atomic_int connections, data_connections;
-    char login[128];
+    char login[256];
 };
 
 static int connect_to_pair(const rl_endpoint *to, void *user_data)
@@ -292,6 +292,8 @@ static void *answer_polls(void *arg)
     char poll[128];
     bool open = recv(fd, sentinel->login, sizeof sentinel->login - 1, 0) > 0 && send(fd, "+OK\r\n", 5, MSG_NOSIGNAL) > 0;
 
+    if (open && strstr(sentinel->login, "MASTER")) /* The first poll may have come with AUTH. */
+        open = send(fd, service.answers[0], strlen(service.answers[0]), MSG_NOSIGNAL) > 0;
     while (open && recv(fd, poll, sizeof poll, 0) > 0)
         open = send(fd, service.answers[0], strlen(service.answers[0]), MSG_NOSIGNAL) > 0;
     return NULL;

@@ -3,6 +3,8 @@
  * that fail. */
 #include "common.h"
 
+#include "hostile.h"
+
 #include <signal.h>
 #include <unistd.h>
 
@@ -334,6 +336,57 @@ static void first_host_is_silent_or_dead(bool cluster)
     }
 }
 
+/* The server answers AUTH only once it has the poll too, so a client that waits for that reply gets nowhere. */
+static void poll_follows_the_login_at_once(bool cluster)
+{
+    static const ts_step script[] = {TS_EXPECT("AUTH"), TS_EXPECT(NULL), TS_SEND("-WRONGPASS no\r\n"), TS_READ_TO_END, TS_END};
+    ts_hostile *source = ts_hostile_start(script);
+    rl_report *report = new_report();
+    char url[128];
+
+    snprintf(url, sizeof url,
+             cluster ? "redis+cluster://:secret@127.0.0.1:%d" : "redis+sentinel://127.0.0.1:%d/s?sentinel_password=secret",
+             ts_hostile_port(source));
+    rl_client *client = strict_client(url, 10000);
+    ts_equal(refused(client, "job", LONG, 0, report), RL_E_AUTH);
+    ts_check(strstr(said(report, 0).cause, "login: WRONGPASS") != NULL, "the report says: %s", said(report, 0).cause);
+    rl_client_free(client);
+    rl_report_free(report);
+    ts_hostile_stop(source);
+}
+
+static int lock_through_one_seed(int out, void *url)
+{
+    rl_client *client = strict_client(url, PATIENCE_MS);
+
+    (void)out;
+    rl_lock *lock;
+
+    return rl_acquire(client, "{b}x", LONG, 0, &lock);
+}
+
+/* While the other primaries are silent, the seed's word is enough for a handshake, and for no more than that. */
+static void handshake_does_not_wait_for_the_majority(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    ts_server *primary = first_primary(d);
+    char url[64];
+
+    vouch_for(d->url, NULL);
+    snprintf(url, sizeof url, "redis+cluster://127.0.0.1:%d", ts_member_of(d, primary)->port);
+    ts_server_pause(source_at(d, 1));
+    ts_server_pause(source_at(d, 2));
+    ts_command(primary, "CONFIG RESETSTAT");
+    ts_child child = ts_child_start(lock_through_one_seed, url);
+    WAIT_UNTIL(ts_calls(primary, "time") > 0);
+    ts_sleep_ms(100);
+    ts_equal(ts_calls(primary, "set"), 0);
+    ts_server_resume(source_at(d, 1));
+    ts_server_resume(source_at(d, 2));
+    ts_equal(ts_child_wait(&child, PATIENCE_MS), 0);
+    ts_check(ts_exists(primary, "rl:{b}x"), "the lock is not on its primary");
+}
+
 static void no_majority_of_sources(bool cluster)
 {
     enum { NODE_TIMEOUT_MS = 1000 };
@@ -423,6 +476,8 @@ const struct topology_case poll_cases[] = {
     CASE(return_on_one_connection, SENTINEL | QUICK),
     CASE(clients_with_different_epochs, SENTINEL),
     CASE(first_host_is_silent_or_dead, BOTH),
+    CASE(poll_follows_the_login_at_once, BOTH | QUICK),
+    CASE(handshake_does_not_wait_for_the_majority, CLUSTER),
     CASE(no_majority_of_sources, BOTH),
     CASE(replica_and_one_source_fail, BOTH),
     CASE(stall_of_a_shard_is_forgotten, CLUSTER),
