@@ -13,6 +13,7 @@ sim = executable(
   'sim_elect.c',
   'sim_keys.c',
   'sim_overload.c',
+  'sim_nested.c',
   'sim_port.c',
   'sim_server.c',
   'sim_sock.c',
@@ -22,4 +23,5 @@ sim = executable(
   dependencies: [redlatch_internal_dep, lua_dep],
 )
 test('sim', sim, args: ['1', '300'], suite: 'sim', timeout: 600)
+test('sim_nested', sim, args: ['8000000001', '20'], suite: 'sim', timeout: 600)
 test('replay', files('replay.sh'), args: sim, suite: 'sim', timeout: 600)

@@ -5,6 +5,7 @@
  * Runs COUNT seeds from FIRST on (1 by default), each of them or one in STEP: the last digits of a seed tell what kind of world it makes. Exit 1 at
  * the first that fails; -v SEED prints its transcript. -s: as many as fit. */
 #include "sim_elect.h"
+#include "sim_nested.h"
 #include "sim_overload.h"
 #include "sim_topology.h"
 #include "sim_wait.h"
@@ -133,8 +134,10 @@ static void run_users(void)
         world_run(world_now + 25000 * MS);
     }
     if (!world_failed)
+        owners_check();
+    if (!world_failed)
         clients_check();
-    if (nature.topologies && !nature.hostile)
+    if (nature.topologies && !nature.hostile && !nature.nesting)
         clients_probe();
 }
 
@@ -149,6 +152,7 @@ static bool run(uint64_t seed)
     if (!nature.command_cost)
         waits_begin();
     offices_begin();
+    owners_begin();
     clients_begin();
     world_at(world_now + between(1, 300) * MS, trouble, NULL);
     if (nature.command_cost)
@@ -214,6 +218,7 @@ int main(int argc, char **argv)
             return 1;
         elections += nature.electing;
     }
-    printf("%llu seeds, none failed; %llu elections\n", (unsigned long long)done, (unsigned long long)elections);
+    printf("%llu seeds, none failed; %llu elections, %llu deadlocks\n", (unsigned long long)done, (unsigned long long)elections,
+           (unsigned long long)deadlocks_reported);
     return 0;
 }

@@ -5,6 +5,7 @@
  * the port and the sockets). Its users take, extend, release and forget locks, cancel, and free the client, at random. What they
  * hold is checked against each other and against the servers whenever something is granted. */
 #include "sim_elect.h"
+#include "sim_nested.h"
 #include "sim_topology.h"
 #include "sim_wait.h"
 
@@ -574,7 +575,7 @@ static void check_counts(const struct client *client, bool all_is_done)
     rl_stats_values v = {.size = sizeof v};
     uint64_t lost = 0, releases = 0, acquired, ended;
 
-    if (nature.electing) /* elections count, too */
+    if (nature.electing || nature.nesting) /* elections and owners count, too */
         return;
     rli_snapshot_take(&stats, (const struct rli_client *)(const void *)client->async, client->saw);
     if (rl_stats_get(&stats, &v) != RL_OK)
@@ -1233,6 +1234,7 @@ static void make_async(struct client *client)
         violated("no client could be made");
     memset(&client->seen, 0, sizeof client->seen);
     office_opens(number, client->async, options);
+    owners_open(number, client->async);
 }
 
 /* From a callback or not; ends what runs, with its callbacks. */
@@ -1252,6 +1254,7 @@ static void free_async(struct client *client)
     }
     if (one_in(2))
         office_closes((int)(client - clients));
+    owners_close((int)(client - clients));
     rl_async_free(client->async);
 }
 
@@ -1267,7 +1270,7 @@ static void be_born_again(void *arg)
     }
     enter(client);
     make_async(client);
-    for (int i = 0; i < (nature.electing ? 1 : SLOTS); i++)
+    for (int i = 0; i < (nature.nesting ? 0 : nature.electing ? 1 : SLOTS); i++)
         act_later(&client->slots[i], 100 * MS);
     leave();
 }
@@ -1342,7 +1345,7 @@ void clients_begin(void)
         make_async(client);
         for (int i = 0; i < SLOTS; i++) {
             client->slots[i].client = c;
-            if (!nature.command_cost && (!nature.electing || (i == 0 && !nature.calm)))
+            if (!nature.command_cost && !nature.nesting && (!nature.electing || (i == 0 && !nature.calm)))
                 act_later(&client->slots[i], 100 * MS);
         }
         leave();

@@ -498,7 +498,7 @@ static const char *nil(int conn)
 /* What the script on top of the stack returned, in RESP. */
 static void reply_value(int conn)
 {
-    char bytes[256];
+    char bytes[4096 + 32];
     int length;
 
     if (lua_type(lua, -1) == LUA_TTABLE && lua_objlen(lua, -1) > 0) {
@@ -514,7 +514,7 @@ static void reply_value(int conn)
     } else if (lua_type(lua, -1) == LUA_TNUMBER) {
         length = snprintf(bytes, sizeof bytes, ":%lld\r\n", (long long)lua_tonumber(lua, -1));
     } else if (lua_type(lua, -1) == LUA_TSTRING) {
-        length = snprintf(bytes, sizeof bytes, "$%zu\r\n%.200s\r\n", lua_objlen(lua, -1), lua_tostring(lua, -1));
+        length = snprintf(bytes, sizeof bytes, "$%zu\r\n%.4096s\r\n", lua_objlen(lua, -1), lua_tostring(lua, -1));
     } else {
         length = snprintf(bytes, sizeof bytes, "%s", nil(conn));
     }
@@ -722,10 +722,19 @@ static int script_of(char **argv)
 
 static void note_command(int server, int conn, int argc, char **argv)
 {
-    static const char *const names[RLI_SCRIPTS] = {
-        "release",  "extend", "renew", "grant",   "confirm",   "mint",  "top up, fenced", "store",       "wait",
-        "leave",    "take",   "keep",  "inspect", "try queue", "enrol", "take all",       "confirm all", "mint all",
-        "proclaim", "leader", "find",  "shorten", "designate", "raise", "grant each"};
+    static const char *const names[RLI_SCRIPTS] = {"release",        "extend",
+                                                   "renew",          "grant",
+                                                   "confirm",        "mint",
+                                                   "top up, fenced", "store",
+                                                   "wait",           "leave",
+                                                   "take",           "keep",
+                                                   "inspect",        "try queue",
+                                                   "enrol",          "take all",
+                                                   "confirm all",    "mint all",
+                                                   "proclaim",       "leader",
+                                                   "find",           "shorten",
+                                                   "designate",      "raise",
+                                                   "grant each",     [RLI_SCRIPT_EDGES] = "edges"};
     int script;
 
     if (!world_trace)

@@ -333,6 +333,21 @@ static void draw_overload(uint64_t seed)
     nature.users_rest = nature.chaos_ends;
 }
 
+static void draw_nesting(uint64_t seed)
+{
+    nature.nesting = seed / 1000000000 >= 8;
+    if (!nature.nesting)
+        return;
+    nature.electing = nature.calm = nature.renewing = nature.long_leases = nature.hostile = false;
+    nature.steps = nature.replicas = nature.newcomers = nature.tagged_prefix = nature.clustered = false;
+    nature.hardship = UNDISTURBED;
+    nature.safe = 0;
+    nature.longest_lease = 3000;
+    nature.longest_check = 1000;
+    nature.mishap_rarity = 20;
+    nature.users_rest = nature.chaos_ends = world_now + between(10000, 20000) * MS;
+}
+
 static void note_range(void)
 {
     static const char *const names[] = {"a plain server", "a Sentinel service", "a cluster"};
@@ -370,6 +385,7 @@ void world_begin(uint64_t seed)
     draw_newcomers(seed);
     draw_dissent(seed);
     draw_topologies(seed);
+    draw_nesting(seed);
     draw_overload(seed);
     note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s%s%s",
          (unsigned long long)seed, nature.servers, nature.quorum,

@@ -84,6 +84,7 @@ struct nature {
     bool tagged_prefix;    /* the key prefix has a hash tag */
     int64_t mishap_rarity; /* late segments, lost SYNs and garbled replies are this many times rarer than usual */
 
+    bool nesting; /* the users are owners (sim_nested.h) */
     bool sharing; /* users also take read locks and permits */
     int modes;    /* that they choose from: a bit for each */
     int permits;  /* of a semaphore; outside calm worlds some users ask for one more */

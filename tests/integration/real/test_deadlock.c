@@ -399,11 +399,14 @@ static void ten_thousand_waiters_keep_to_the_rate(void **state)
     }
     for (int i = 0; i < OWNERS; i++)
         begin(&calls[i], "wanted", WRITE, (uint64_t)i + 1);
+    for (int i = 0; i < 2; i++) /* These come after the waiters' own first attempts, and after the cleanup of those. */
+        ts_equal(rl_async_release(get("last", WRITE, 0), NULL, NULL), RL_OK);
     AWAIT(ts_dbsize(P1) > OWNERS + 100);
     int64_t began = ts_mono_ms();
+    rl_lock_free(get("after the calls made so far", WRITE, 0));
     ts_command(P1, "CONFIG RESETSTAT");
     run_for(3000);
-    int64_t scripts = releases(P1), all = ts_info_int(P1, "total_commands_processed"), took = ts_mono_ms() - began;
+    int64_t scripts = ts_calls(P1, "evalsha"), all = ts_info_int(P1, "total_commands_processed"), took = ts_mono_ms() - began;
 
     print_message("%" PRId64 " script calls a second, %" PRId64 " commands with those inside\n", scripts * 1000 / took,
                   all * 1000 / took);
