@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Kills a primary, and shows which locks, runs and leaders survive the failover.
+
+    bench/survival.py BUILD_DIR cluster|sentinel DETECTION_MS TRIALS
+
+DETECTION_MS is cluster-node-timeout or down-after-milliseconds; all other settings are the defaults. Each kind of holder is
+tried with the tool's default ttl and with the one that docs/configuration.md advises. The primary dies just before a renewal is
+due, which is the worst moment.
+
+The trials run side by side and mostly wait. They use the ports from 21000 on, which must be free.
+"""
+
+import ctypes
+import itertools
+import math
+import os
+import random
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from pathlib import Path
+
+SERVER = os.environ.get("RL_TEST_SERVER", "redis-server")
+PORTS = itertools.count(21000)
+FIRST_RENEWAL = 0.26  # The first renewal is due after this share of the ttl at the earliest.
+
+
+def cli(port: int, *words: object) -> str:
+    command = ["redis-cli", "-p", str(port), *map(str, words)]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout
+
+
+def await_that(condition: Callable[[], bool]) -> None:
+    end = time.monotonic() + 120
+    while not condition():
+        if time.monotonic() > end:
+            raise TimeoutError("the servers did not get ready")
+        time.sleep(0.25)
+
+
+class Deployment:
+    """A deployment has a primary with one replica, and either two more shards or three Sentinels."""
+
+    def __init__(self, stack: ExitStack, kind: str, detection_ms: int) -> None:
+        self.stack = stack
+        self.processes: list[subprocess.Popen[bytes]] = []
+        self.ports: list[int] = []
+        self.url = self.start_cluster(detection_ms) if kind == "cluster" else self.start_sentinels(detection_ms)
+        await_that(lambda: "link_status:up" in cli(self.ports[1], "info", "replication"))
+
+    def start(self, config: str, *flags: str) -> int:
+        folder = Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
+        port, bus = next(PORTS), next(PORTS)
+        (folder / "conf").write_text(f"bind 127.0.0.1\nport {port}\ndir {folder}\n" + config.replace("BUS", str(bus)))
+        process = subprocess.Popen([SERVER, str(folder / "conf"), *flags], stdout=subprocess.DEVNULL)
+        self.stack.callback(process.wait)
+        self.stack.callback(process.kill)
+        self.processes.append(process)
+        self.ports.append(port)
+        await_that(lambda: "PONG" in cli(port, "ping"))
+        return port
+
+    def start_cluster(self, detection_ms: int) -> str:
+        config = f'save ""\ncluster-enabled yes\ncluster-port BUS\ncluster-node-timeout {detection_ms}\n'
+        primary, replica, *others = [self.start(config) for _ in range(4)]
+        for port, slots in zip([primary, *others], [(0, 5460), (5461, 10922), (10923, 16383)], strict=True):
+            cli(port, "cluster", "addslotsrange", *slots)
+        for port in replica, *others:
+            cli(primary, "cluster", "meet", "127.0.0.1", port, cli(port, "config", "get", "cluster-port").split()[1])
+        await_that(lambda: "OK" in cli(replica, "cluster", "replicate", cli(primary, "cluster", "myid").strip()))
+        await_that(lambda: all("state:ok" in cli(port, "cluster", "info") for port in self.ports))
+        await_that(lambda: all("slave" in cli(port, "cluster", "nodes") for port in self.ports))
+        return "redis+cluster://" + ",".join(f"127.0.0.1:{port}" for port in [primary, *others])
+
+    def start_sentinels(self, detection_ms: int) -> str:
+        primary = self.start('save ""\n')
+        self.start(f'save ""\nreplicaof 127.0.0.1 {primary}\n')
+        config = f"sentinel monitor locks 127.0.0.1 {primary} 2\nsentinel down-after-milliseconds locks {detection_ms}\n"
+        sentinels = [self.start(config, "--sentinel") for _ in range(3)]
+        await_that(lambda: all("slaves=1,sentinels=3" in cli(port, "info", "sentinel") for port in sentinels))
+        return "redis+sentinel://" + ",".join(f"127.0.0.1:{port}" for port in sentinels) + "/locks"
+
+
+def hold_lock(build: Path, url: str, name: str, ttl_s: int, hold_s: float) -> bool:
+    library = ctypes.CDLL(str(build / "lib/libredlatch.so"))
+    client, lock = ctypes.c_void_p(), ctypes.c_void_p()
+    if library.rl_client_new(url.encode(), None, ctypes.byref(client), None) or library.rl_acquire_renewed(
+        client, name.encode(), ctypes.c_int64(ttl_s * 1000), ctypes.c_int64(5000), ctypes.byref(lock)
+    ):
+        raise RuntimeError(f"{name} was not acquired")
+    status = library.rl_lock_wait_lost(lock, ctypes.c_int64(int(hold_s * 1000)))
+    library.rl_lock_free(lock)
+    library.rl_client_free(client)
+    return bool(status == 0)
+
+
+def survives(build: Path, url: str, holder: tuple[str, int], crash_at: float) -> bool:
+    kind, ttl_s = holder
+    name, hold_s = f"{{b}}{kind}{ttl_s}", (1.05 if kind == "lock" else 1.0) * ttl_s  # The tag {b} lies on the first shard.
+    time.sleep(max(crash_at - FIRST_RENEWAL * ttl_s - time.monotonic(), 0))
+    if kind == "lock":
+        return hold_lock(build, url, name, ttl_s, hold_s)
+    once = ["--once"] if kind == "elect" else []
+    tool = str(build / "tools/redlatch/redlatch")
+    command = [tool, kind, *once, "--urls", url, "-t", f"{ttl_s}s", name, "--", "sleep", str(hold_s)]
+    return subprocess.run(command, stderr=subprocess.DEVNULL, check=False).returncode == 0
+
+
+def trial(build: Path, kind: str, detection_ms: int, holders: list[tuple[str, int]]) -> tuple[float, list[bool]]:
+    with ExitStack() as stack:
+        deployment = Deployment(stack, kind, detection_ms)
+        pool = stack.enter_context(ThreadPoolExecutor(len(holders)))
+        crash_at = time.monotonic() + FIRST_RENEWAL * max(ttl for _, ttl in holders) + random.uniform(3, 10)
+        results = [pool.submit(survives, build, deployment.url, holder, crash_at) for holder in holders]
+        time.sleep(crash_at - time.monotonic())
+        deployment.processes[0].kill()
+        time.sleep(detection_ms / 1000 - 1)
+        await_that(lambda: cli(deployment.ports[1], "role").startswith("master"))
+        promotion_s, survived = time.monotonic() - crash_at, [result.result() for result in results]
+    return promotion_s, survived
+
+
+def main() -> None:
+    build, kind, detection_ms, count = Path(sys.argv[1]).resolve(), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
+    outage_s = detection_ms / 1000 * (1.5 if kind == "cluster" else 1) + 4
+    advised = {"lock": 1.5 * outage_s, "run": 1.6 * outage_s + 8, "elect": 3 * outage_s}
+    holders = sorted({("lock", 30), ("run", 30), ("elect", 15)} | {(name, math.ceil(ttl)) for name, ttl in advised.items()})
+    with ThreadPoolExecutor(count) as pool:
+        trials = list(pool.map(lambda _: trial(build, kind, detection_ms, holders), range(count)))
+    print("seconds until the promotion:", *(f"{seconds:.1f}" for seconds in sorted(seconds for seconds, _ in trials)))
+    for i, (name, ttl_s) in enumerate(holders):
+        print(f"{name}, ttl {ttl_s} s: survived {sum(results[i] for _, results in trials)} of {count}")
+
+
+if __name__ == "__main__":
+    main()
