@@ -212,6 +212,10 @@ typedef struct rl_options {
      * this. Since 0.3. */
     uint32_t require_verify;
     uint32_t reserved2; /* 0 */
+    /* For NAT and tunnels: "10.0.0.1:6379=gateway:7001,10.0.0.2:6379=gateway:7002" connects to the right address wherever a Sentinel or
+     * Cluster URL, or one of its servers, names the left one. NULL (default) maps nothing. At most 512 entries, with no address twice on
+     * one side. A target is trusted like a host of the URL. Copied. Since 0.4. */
+    const char *address_map;
 } rl_options;
 
 /* What becomes of a lock while it is held. The numbers are part of the ABI. */
@@ -317,10 +321,11 @@ RL_API void rl_request_init_sized(rl_request *request, size_t size);
  *     redis+unix:// mean the same as redis://, rediss:// and unix://, in any letter case.
  *     Since 0.3 a node may also be a primary behind Sentinel, or a cluster, with up to 16 hosts; rediss+ instead of redis+ means TLS:
  *         redis+sentinel://[[user]:password@]hosts/service[/db]
- *             [?sentinel_username=u&sentinel_password=p]
- *         redis+cluster://[[user]:password@]hosts
+ *             [?sentinel_username=u&sentinel_password=p&sentinel_tls=false]
+ *         redis+cluster://[[user]:password@]hosts[/db]
  *     hosts is host[:port][,...]; the default port is 26379 for a Sentinel and 6379 in a cluster.
- *     List every Sentinel; a cluster's hosts are only seeds. user and password are for the data servers. Neither form works with
+ *     List every Sentinel, or (since 0.4) give their number as ?sentinels=N; the hosts are then only seeds, as a cluster's are.
+ *     user and password are for the data servers. Neither form works with
  *     options->proxy. On a cluster, a prefix or name may contain braces only if they form a hash tag.
  *     Commas, semicolons, blanks or line breaks separate the URLs; quotes and a trailing separator are accepted. The list is shorter than
  *     RL_MAX_INPUT bytes, and a password has at most RL_MAX_PASSWORD.

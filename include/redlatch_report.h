@@ -53,7 +53,9 @@ enum rl_hint {
     RL_HINT_SENTINEL_PASSWORD = 21,     /* the Sentinels' password is missing, wrong or not wanted */
     RL_HINT_SERVICE = 22,               /* the Sentinel does not know the service */
     RL_HINT_NOT_SENTINEL = 23,          /* a Sentinel URL leads to another kind of server */
-    RL_HINT_NOT_CLUSTER = 24            /* a Cluster URL leads to a server that is no full node of a Redis Cluster */
+    RL_HINT_NOT_CLUSTER = 24,           /* a Cluster URL leads to a server that is no full node of a Redis Cluster */
+    RL_HINT_CLUSTER_DB = 25,            /* the cluster lacks the URL's database */
+    RL_HINT_ANNOUNCED_PLAIN_PORT = 26   /* a cluster that is reached with TLS announces a port without it */
 };
 
 typedef struct rl_node_result {

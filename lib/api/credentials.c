@@ -73,7 +73,8 @@ static int update(struct rli_client *base, const struct rli_url *urls, uint32_t 
         for (const struct rli_url *url = urls; url < urls + count && changed >= 0; url++) {
             const struct rli_url *old = &base->urls[node];
             /* A password that is meant for TLS is not sent without it. */
-            if (!rli_same_endpoint(old, url) || old->kind != url->kind || old->tls != url->tls || rli_url_same_login(old, url))
+            if (!rli_same_endpoint(old, url) || old->kind != url->kind || old->tls != url->tls ||
+                old->sentinel_tls != url->sentinel_tls || rli_url_same_login(old, url))
                 continue;
             int rc = rli_client_update_login(base, node, url, now);
             changed = rc ? rc : changed + 1;

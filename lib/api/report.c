@@ -51,6 +51,10 @@ const char *rl_strhint(int hint)
                                       "the password before '@' is for the data servers",
         [RL_HINT_SERVICE] = "the URL's path must be a name that SENTINEL MASTERS lists, such as /mymaster",
         [RL_HINT_NOT_SENTINEL] = "this is no Sentinel: use the Sentinels' ports (usually 26379), or a redis:// URL",
+        [RL_HINT_CLUSTER_DB] = "remove the database from the URL, or raise cluster-databases, which needs Valkey 9",
+        [RL_HINT_ANNOUNCED_PLAIN_PORT] =
+            "before Redis 7.2, CLUSTER SLOTS may give a TLS client the plain port: set tls-cluster yes, "
+            "upgrade, or translate the ports with address_map",
         [RL_HINT_NOT_CLUSTER] = "this is no full Redis Cluster node: use redis:// for a server or a managed endpoint, and "
                                 "redis+sentinel:// for a Sentinel",
     };

@@ -205,13 +205,24 @@ static void try_address(struct rli_node *node, rli_instant now)
     rli_node_want(node, RLI_WANT_CONNECT);
 }
 
-/* T8: an announced address gets our password only if its source may name it. */
+/* T8: an announced address gets our password only if its source may name it, or the user has. */
+static bool is_allowed(const struct rli_node *node, const struct rli_address *address)
+{
+    bool listed = false;
+
+    if (!node->origin || node->target || rli_scope_allows(node->source_scope, address))
+        return true;
+    for (uint32_t i = 0; i < node->origin->host_count; i++)
+        listed |= strcasecmp(node->origin->hosts[i].host, node->url->host) == 0;
+    return rli_is_own_name(node->url->host, address, listed);
+}
+
 static void drop_forbidden_addresses(struct rli_node *node)
 {
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < node->address_count; i++)
-        if (rli_scope_allows(node->source_scope, &node->addresses[i]))
+        if (is_allowed(node, &node->addresses[i]))
             node->addresses[count++] = node->addresses[i];
     node->address_count = count;
 }
@@ -219,8 +230,7 @@ static void drop_forbidden_addresses(struct rli_node *node)
 /* The address that last worked comes first; without one, the attempts take turns. */
 static void try_addresses(struct rli_node *node, rli_instant now)
 {
-    if (node->origin)
-        drop_forbidden_addresses(node);
+    drop_forbidden_addresses(node);
     if (!node->address_count) { /* the tick ends the attempt, since the caller may be in the middle of sending */
         rli_node_enter(node, RLI_NODE_RESOLVING);
         node->conn.forbidden = node->granted = true;
@@ -238,9 +248,9 @@ static void try_addresses(struct rli_node *node, rli_instant now)
 /* Before a connect callback has run, T8 goes by the host's spelling, and other names count as global. */
 static void guess_address(struct rli_node *node)
 {
-    const char *host = strcasecmp(node->url->host, "localhost") == 0 ? "127.0.0.1" : node->url->host;
+    const char *host = strcasecmp(rli_node_host(node), "localhost") == 0 ? "127.0.0.1" : rli_node_host(node);
 
-    if (!rli_address_numeric(host, node->url->port, node->addresses))
+    if (!rli_address_numeric(host, rli_node_port(node), node->addresses))
         node->addresses[0] = (struct rli_address){0};
 }
 
@@ -258,9 +268,9 @@ RLI_COLD void rli_node_connect(struct rli_node *node, rli_instant now)
         node->addresses[0] = *url->pinned;
     else if (node->env->connector && node->role)
         guess_address(node);
-    at_hand =
-        url->pinned || node->env->connector /* which looks up names itself */ ||
-        (url->path ? rli_address_unix(url->path, node->addresses) : rli_address_numeric(url->host, url->port, node->addresses));
+    at_hand = url->pinned || node->env->connector /* which looks up names itself */ ||
+              (url->path ? rli_address_unix(url->path, node->addresses)
+                         : rli_address_numeric(rli_node_host(node), rli_node_port(node), node->addresses));
     if (at_hand) {
         node->address_count = 1;
         try_addresses(node, now);
@@ -395,7 +405,7 @@ bool rli_node_dialed(struct rli_node *node, const struct rli_address *peer, rli_
     if (!peer->size)
         return true;
     node->addresses[0] = *peer;
-    if (!node->origin || rli_scope_allows(node->source_scope, peer))
+    if (is_allowed(node, peer))
         return true;
     node->conn.forbidden = true; /* T8 */
     rli_node_failed(node, EPERM, now);
@@ -456,6 +466,8 @@ static bool greet(struct rli_node *node)
     else
         rli_greeting_plan(greeting, node->url, node->env,
                           (node->env->queue || (node->env->connector && !node->env->proxy)) && !node->mute);
+    if (node->named_id)
+        rli_greeting_plan_identity(greeting, node->named_id, !node->has_epoch, node->target);
     node->conn.hushed = node->mute;
     node->mute = false;
     if (greeting->hello || node->env->connector)

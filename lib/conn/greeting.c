@@ -16,6 +16,7 @@ enum {
     GREET_SELECT,
     GREET_NAME,
     GREET_INFO,
+    GREET_NODE_ID,
     GREET_RUN,
     GREET_DATA,
     GREET_CANARY,
@@ -61,6 +62,30 @@ void rli_greeting_plan_login(struct rli_greeting *greeting, const struct rli_url
     *greeting = (struct rli_greeting){0};
     if (url->password)
         plan(greeting, GREET_AUTH);
+    if (url->db && url->kind == RLI_URL_CLUSTER)
+        plan(greeting, GREET_SELECT);
+}
+
+void rli_greeting_plan_identity(struct rli_greeting *greeting, const char *named_id, bool by_node_id, bool mapped)
+{
+    uint8_t what = by_node_id ? GREET_NODE_ID : GREET_RUN;
+
+    greeting->named_id = named_id;
+    greeting->by_node_id = by_node_id;
+    greeting->mapped = mapped;
+    if (!memchr(greeting->commands, what, greeting->count))
+        plan(greeting, what);
+}
+
+/* A restart changes the run id, and the Sentinels read it every 10 s. So a young server gets the benefit of the doubt, unless the
+ * address map, which may be wrong, has led to it. */
+bool rli_greeting_is_wrong_server(const struct rli_greeting *greeting, rli_span age)
+{
+    static const rli_span sentinels_know_after = 15000 * RLI_MS;
+
+    if (!greeting->named_id || !greeting->named_id[0] || !greeting->id[0] || strcmp(greeting->id, greeting->named_id) == 0)
+        return false;
+    return greeting->by_node_id || greeting->mapped || greeting->sight.uptime * 1000 * RLI_MS + age > sentinels_know_after;
 }
 
 void rli_greeting_command(const struct rli_greeting *greeting, uint32_t i, const struct rli_url *url, const struct rli_env *env,
@@ -82,6 +107,9 @@ void rli_greeting_command(const struct rli_greeting *greeting, uint32_t i, const
         break;
     case GREET_INFO:
         rli_command_words(ret, "CLIENT", "INFO");
+        break;
+    case GREET_NODE_ID:
+        rli_command_words(ret, "CLUSTER", "MYID");
         break;
     case GREET_RUN:
         rli_command_ask(ret, RLI_ASK_SERVER);
@@ -191,6 +219,34 @@ static bool misses_an_id(struct rli_greeting *greeting, const struct rli_reply *
     return greeting->info_read && greeting->info_missed;
 }
 
+static void learn_id(struct rli_greeting *greeting, uint8_t what, const struct rli_reply *reply)
+{
+    const char *id = reply->text;
+    size_t length = 0;
+
+    if (what == GREET_NODE_ID && (reply->type == RLI_BULK || reply->type == RLI_STATUS))
+        length = reply->text_len;
+    else if (what == GREET_NODE_ID && reply->type == RLI_ERROR && strstr(reply->text, "cluster support disabled"))
+        length = strlen(id = "none");
+    else if (what == GREET_RUN && reply->type == RLI_BULK && !greeting->by_node_id)
+        length = rli_field(reply->text, "run_id", &id);
+    if (length && length <= RLI_NODE_ID)
+        snprintf(greeting->id, sizeof greeting->id, "%.*s", (int)length, id);
+}
+
+static enum rli_greeted finish(const struct rli_greeting *greeting, struct rli_failure *failure)
+{
+    char words[sizeof failure->words];
+
+    if (!rli_greeting_is_wrong_server(greeting, 0))
+        return RLI_GREETED_WHOLLY;
+    snprintf(words, sizeof words, "this is not the server that was named: its %s is %.8s, not %.8s; %s",
+             greeting->by_node_id ? "node id" : "run id", greeting->id, greeting->named_id,
+             greeting->mapped ? "check address_map" : "if the address means another server here, translate it with address_map");
+    rli_failure_note(failure, RL_NODE_UNREACHABLE, 0, words, strlen(words));
+    return RLI_GREETED_NOT;
+}
+
 enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const struct rli_reply *reply, struct rli_peer *self,
                                        struct rli_failure *failure)
 {
@@ -237,5 +293,6 @@ enum rli_greeted rli_greeting_answered(struct rli_greeting *greeting, const stru
         learn_self(self, reply);
     if (of_memory)
         learn_memory(&greeting->sight, what, reply);
-    return greeting->answered == greeting->count ? RLI_GREETED_WHOLLY : RLI_GREETED_SO_FAR;
+    learn_id(greeting, what, reply);
+    return greeting->answered == greeting->count ? finish(greeting, failure) : RLI_GREETED_SO_FAR;
 }

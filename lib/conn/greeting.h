@@ -5,13 +5,14 @@
 #ifndef RLI_GREETING_H
 #define RLI_GREETING_H
 
+#include "core/slot_map.h"
 #include "env/env.h"
 #include "env/url.h"
 #include "proto/answer.h"
 #include "proto/codec.h"
 #include "proto/script.h"
 
-enum { RLI_MAX_GREETING = 10 + RLI_SCRIPTS, RLI_MAX_PEER = 128 };
+enum { RLI_MAX_GREETING = 11 + RLI_SCRIPTS, RLI_MAX_PEER = 128 };
 
 struct rli_peer { /* a connection of ours, as the server knows it */
     int64_t id;   /* 0 = unknown */
@@ -53,10 +54,19 @@ struct rli_greeting {
     bool adopted;     /* a connect callback has made the connection */
     bool cluster;     /* HELLO says that the server is in cluster mode */
     int version;      /* that HELLO gives for Redis or Valkey, as 100 * major + minor; else 0 */
+
+    const char *named_id;     /* the id that a poll has given for the server, or ""; NULL: none is checked */
+    char id[RLI_NODE_ID + 1]; /* the one that it has; "" = not known */
+    bool by_node_id;          /* these are cluster node ids, not run ids */
+    bool mapped;              /* the address map has led to this server */
 };
 
 void rli_greeting_plan(struct rli_greeting *greeting, const struct rli_url *url, const struct rli_env *env, bool hello);
-void rli_greeting_plan_login(struct rli_greeting *greeting, const struct rli_url *url); /* AUTH alone, or nothing */
+void rli_greeting_plan_login(struct rli_greeting *greeting, const struct rli_url *url); /* at most AUTH and, in a cluster, SELECT */
+/* Adds the question which server this is. The handshake fails at another than the named one (T16). `named_id` is borrowed. */
+void rli_greeting_plan_identity(struct rli_greeting *greeting, const char *named_id, bool by_node_id, bool mapped);
+/* Is it another server, judged so long after the handshake? */
+bool rli_greeting_is_wrong_server(const struct rli_greeting *greeting, rli_span age);
 /* The i-th of its commands. */
 void rli_greeting_command(const struct rli_greeting *greeting, uint32_t i, const struct rli_url *url, const struct rli_env *env,
                           const char *canary_key, struct rli_command *ret);

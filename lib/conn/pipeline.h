@@ -193,9 +193,11 @@ struct rli_node {
     uint8_t source_scope; /* enum rli_scope of the source that announced its address (T8) */
     uint64_t epoch;       /* ... this one (T5) */
     const char *canary_key;
-    rli_instant key_named_until;   /* until then, a poll that has chosen this key is fresh (T11) */
-    const struct rli_url *origin;  /* its voter's URL, if that does not list the node's host; else NULL */
-    struct rli_map_parser *parser; /* of a source: reads its answers */
+    rli_instant key_named_until;       /* until then, a poll that has chosen this key is fresh (T11) */
+    const struct rli_url *origin;      /* its voter's URL, if that does not list the node's host; else NULL */
+    const struct rli_url_host *target; /* from the address map: where it connects instead of the URL's host; or NULL */
+    const char *named_id;              /* of a primary: the run id or cluster node id that its server must have, or ""; else NULL */
+    struct rli_map_parser *parser;     /* of a source: reads its answers */
     struct rli_link link;
     enum rli_node_state state;
     uint32_t want; /* mask of enum rli_want: for the driver, who clears what it did */
@@ -237,6 +239,17 @@ struct rli_node {
     struct rli_failure failure;
     int told; /* to the log: it is up (1), down (-1) */
 };
+
+/* These two give the address to connect to. */
+static inline const char *rli_node_host(const struct rli_node *node)
+{
+    return node->target ? node->target->host : node->url->host;
+}
+
+static inline uint16_t rli_node_port(const struct rli_node *node)
+{
+    return node->target ? node->target->port : node->url->port;
+}
 
 /* Asks the driver to flush the node. */
 static inline void rli_node_mark_dirty(struct rli_node *node)

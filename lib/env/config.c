@@ -51,6 +51,7 @@ static const struct key {
     {OPTION(proxy), BOOLEAN, NULL},
     {OPTION(client_name), TEXT, NULL},
     {OPTION(groups), TEXT, NULL},
+    {OPTION(address_map), TEXT, NULL},
     {TLS(ca_file), TEXT, NULL},
     {TLS(ca_dir), TEXT, NULL},
     {TLS(cert_file), TEXT, NULL},

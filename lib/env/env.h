@@ -8,6 +8,7 @@
 #include "core/designation.h"
 #include "core/machine.h"
 #include "core/trust.h"
+#include "env/address_map.h"
 #include "env/counters.h"
 #include "os/port.h"
 #include "proto/script.h"
@@ -20,6 +21,7 @@ struct rli_env {
     struct rli_waker *waker;
     struct rli_tls_context *tls;     /* NULL: no URL is rediss:// */
     struct rli_connector *connector; /* NULL: the library opens its own sockets */
+    struct rli_address_map address_map;
     char *client_name, *prefix;
     size_t prefix_len;
     enum rli_fence fence; /* where a request says nothing else */

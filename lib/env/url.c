@@ -3,7 +3,7 @@
  *
  *     redis://[[user]:password@]host[:port][/db][?query]      unix://[[user]:password@]/path[?query]
  *     redis+sentinel://[[user]:password@]host[:port][,host[:port]...]/service[/db][?query]
- *     redis+cluster://[[user]:password@]host[:port][,host[:port]...][?query]
+ *     redis+cluster://[[user]:password@]host[:port][,host[:port]...][/db][?query]
  *
  * rediss:// is redis:// with TLS. The schemes have other names, too (schemes[]), and may be written in capitals. Parts are cut by their delimiters first and unescaped afterwards, so that an escaped delimiter is data.
  * Text with two readings is refused: a client that reads a list as fewer servers does not exclude the others. */
@@ -11,10 +11,11 @@
 
 #include "env/host.h"
 #include "env/url_query.h"
-#include "os/port.h"
+#include "os/sock_scope.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 enum { MAX_HOST = 255, MAX_PATH = 107, MAX_FILE = 4095, MAX_DB = 1000000, MAX_SCHEME = 32, MAX_SERVICE = 128 };
 
@@ -41,7 +42,7 @@ struct parser {
 
 /* What a query has said so far. Each is -1 until it is given. */
 struct query {
-    int64_t db, tls, verify, check_hostname, sentinels;
+    int64_t db, tls, verify, check_hostname, sentinels, sentinel_tls;
 };
 
 static void free_secret(char *secret)
@@ -240,6 +241,24 @@ static bool host_and_port(struct parser *p, struct rli_slice part, uint32_t port
     return (bracketed ? rli_host_is_ipv6(*ret_host) : rli_host_is_name(*ret_host)) || refuse(p, host.from, RL_FAULT_URL_HOST);
 }
 
+int rli_url_parse_host(struct rli_slice text, struct rli_url_host *ret)
+{
+    struct parser p = {.list = text.from, .status = RL_OK};
+
+    return host_and_port(&p, text, 0, &ret->host, &ret->port) && !ret->port ? RL_E_INVALID : p.status;
+}
+
+bool rli_url_same_host(struct rli_url_host a, struct rli_url_host b)
+{
+    struct rli_address x, y;
+
+    if (a.port != b.port)
+        return false;
+    if (rli_address_numeric(a.host, a.port, &x) && rli_address_numeric(b.host, b.port, &y))
+        return rli_address_equal(&x, &y);
+    return strcasecmp(a.host, b.host) == 0;
+}
+
 /* ---- The query ---- */
 
 /* A setting may be given twice, but not with two values. A value below 0 is an invalid one. */
@@ -296,6 +315,8 @@ static bool parameter(struct parser *p, struct rli_url *url, struct query *query
     case RLI_PARAMETER_SENTINEL_PASSWORD:
         return set_text_once(p, value, RL_MAX_PASSWORD,
                              which == RLI_PARAMETER_SENTINEL_USER ? &url->sentinel_user : &url->sentinel_password);
+    case RLI_PARAMETER_SENTINEL_TLS:
+        return set_once(p, value.from, &query->sentinel_tls, flag);
     case RLI_PARAMETER_SENTINELS:
         return number(p, value, RLI_MAX_URL_HOSTS, RL_FAULT_URL_SENTINELS, &count) &&
                (count ? set_once(p, value.from, &query->sentinels, count) : refuse(p, value.from, RL_FAULT_URL_SENTINELS));
@@ -320,11 +341,12 @@ static bool apply_tls(struct parser *p, struct rli_url *url, const struct query 
     for (size_t i = 0; i < RLI_TLS_FILES; i++)
         wants_tls |= url->tls_files[i] != NULL;
     url->tls = query->tls == 1;
-    if (url->tls ? url->path != NULL : wants_tls)
+    url->sentinel_tls = url->kind == RLI_URL_SENTINEL && (query->sentinel_tls < 0 ? url->tls : query->sentinel_tls == 1);
+    if (rli_url_uses_tls(url) ? url->path != NULL : wants_tls)
         return refuse(p, at, RL_FAULT_URL_PLAIN);
     if (query->verify == 0 && query->check_hostname == 1)
         return refuse(p, at, RL_FAULT_URL_CONFLICT);
-    url->has_verify = url->tls && (query->verify >= 0 || query->check_hostname >= 0);
+    url->has_verify = rli_url_uses_tls(url) && (query->verify >= 0 || query->check_hostname >= 0);
     if (url->has_verify && query->verify == 0)
         url->verify = RL_TLS_VERIFY_NONE;
     else if (url->has_verify && query->check_hostname == 0)
@@ -344,8 +366,6 @@ static bool read_query(struct parser *p, struct rli_url *url, struct query *quer
     }
     if ((url->user && !url->password) || (url->sentinel_user && !url->sentinel_password))
         return refuse(p, part.from, RL_FAULT_URL_USER);
-    if (url->kind == RLI_URL_CLUSTER && query->db > 0)
-        return refuse(p, p->list + url->at, RL_FAULT_CLUSTER_DB);
     url->db = query->db < 0 ? 0 : (uint32_t)query->db;
     url->sentinels = query->sentinels < 0 ? 0 : (uint32_t)query->sentinels;
     return apply_tls(p, url, query, part.from);
@@ -446,7 +466,8 @@ static bool finish_url(struct parser *p, const char *end)
 {
     struct rli_url *url = &p->urls[p->count - 1];
     struct rli_slice address = p->written.addresses[p->written.count - 1];
-    struct query query = {.db = -1, .tls = p->written.tls ? 1 : -1, .verify = -1, .check_hostname = -1, .sentinels = -1};
+    struct query query = {
+        .db = -1, .tls = p->written.tls ? 1 : -1, .verify = -1, .check_hostname = -1, .sentinels = -1, .sentinel_tls = -1};
     bool ok;
 
     p->more_hosts = false;
@@ -661,7 +682,7 @@ int rli_urls_merge_tls(const struct rli_url *urls, uint32_t count, rl_tls *tls, 
     const struct rli_url *first = NULL;
 
     for (const struct rli_url *url = urls; url < urls + count; url++) {
-        if (!url->tls)
+        if (!rli_url_uses_tls(url))
             continue;
         first = first ? first : url;
         if (!same_tls(first, url) || !merge_tls(url, tls)) {

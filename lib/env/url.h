@@ -5,6 +5,8 @@
 
 #include "redlatch.h"
 
+#include "env/text.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -48,6 +50,7 @@ struct rli_url {
     enum rli_url_kind kind;
     uint32_t host_count;        /* 1 .. RLI_MAX_URL_HOSTS; 0 for a standalone server */
     struct rli_url_host *hosts; /* the Sentinels, or the cluster's seed nodes; all different */
+    bool sentinel_tls;          /* `tls` is for the data servers */
     uint32_t sentinels;         /* from ?sentinels=, which makes the hosts seeds (T14); else 0 */
     char *service;              /* the name under which the Sentinels monitor the primary */
     char *sentinel_user;        /* or NULL */
@@ -75,6 +78,17 @@ void rli_urls_require_verify(struct rli_url *urls, uint32_t count);
 static inline uint32_t rli_url_sentinel_count(const struct rli_url *url)
 {
     return url->sentinels ? url->sentinels : url->host_count;
+}
+
+/* Parses "host:port" as in a URL, but the port is required. Returns RL_OK, RL_E_INVALID or RL_E_NO_MEMORY; the caller frees ret->host
+ * in each case. */
+int rli_url_parse_host(struct rli_slice text, struct rli_url_host *ret);
+/* Is it the same name in any letter case, or the same address however it is written, with the same port? */
+bool rli_url_same_host(struct rli_url_host a, struct rli_url_host b);
+
+static inline bool rli_url_uses_tls(const struct rli_url *url)
+{
+    return url->tls || url->sentinel_tls;
 }
 
 bool rli_url_same_login(const struct rli_url *a, const struct rli_url *b);

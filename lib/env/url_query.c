@@ -36,6 +36,7 @@ enum rli_parameter rli_url_parameter(struct rli_slice name)
         {"password", RLI_PARAMETER_PASSWORD},
         {"sentinel_username", RLI_PARAMETER_SENTINEL_USER},
         {"sentinel_password", RLI_PARAMETER_SENTINEL_PASSWORD},
+        {"sentinel_tls", RLI_PARAMETER_SENTINEL_TLS},
         {"sentinels", RLI_PARAMETER_SENTINELS},
         {"ssl", RLI_PARAMETER_TLS},
         {"tls", RLI_PARAMETER_TLS},

@@ -100,10 +100,10 @@ static void start_dial(struct rli_node *node, struct rli_link *link, rli_instant
         .size = sizeof to,
         .node = node->voter,
         .sentinel = node->sentinel,
-        .host = node->url->host,
+        .host = rli_node_host(node),
         .path = node->url->path,
         .timeout_ms = rli_to_ms_ceil(env->terms.node_timeout),
-        .port = node->url->path ? 0 : node->url->port,
+        .port = node->url->path ? 0 : rli_node_port(node),
     };
 
     link->dial = rli_dial_start(env->connector, env->waker, &to, env->terms.path_timeout);
@@ -181,7 +181,7 @@ static bool take_lookup(struct rli_node *node, struct rli_link *link, rli_instan
 
 static void start_lookup(struct rli_node *node, struct rli_link *link, rli_instant now)
 {
-    link->lookup = rli_lookup_start(node->env->waker, node->url->host, node->url->port);
+    link->lookup = rli_lookup_start(node->env->waker, rli_node_host(node), rli_node_port(node));
     link->asked = now;
     if (!link->lookup)
         rli_node_failed(node, EAGAIN, now);

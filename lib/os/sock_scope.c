@@ -4,7 +4,9 @@
 
 #include <netinet/in.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 bool rli_address_equal(const struct rli_address *a, const struct rli_address *b)
 {
@@ -51,6 +53,27 @@ enum rli_scope rli_address_scope(const struct rli_address *address)
     default:
         return RLI_SCOPE_GLOBAL;
     }
+}
+
+static bool same_first_label(const char *a, const char *b)
+{
+    size_t length = strcspn(a, ".");
+
+    return length == strcspn(b, ".") && strncasecmp(a, b, length) == 0;
+}
+
+bool rli_is_own_name(const char *host, const struct rli_address *address, bool listed)
+{
+    struct sockaddr_in peer;
+    char own[256] = "";
+
+    /* These mean another machine to the source than to the client. */
+    if (rli_address_scope(address) != RLI_SCOPE_HOST || same_first_label(host, "localhost") ||
+        rli_address_numeric(host, 1, &(struct rli_address){0}))
+        return false;
+    memcpy(&peer, address->bytes, sizeof peer);
+    return listed || (peer.sin_family == AF_INET && memcmp(&peer.sin_addr, "\x7f\0\1\1", 4) == 0 &&
+                      gethostname(own, sizeof own - 1) == 0 && same_first_label(host, own));
 }
 
 bool rli_scope_allows(enum rli_scope source_scope, const struct rli_address *announced)

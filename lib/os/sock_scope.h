@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sock_scope.h - which announced addresses a client may connect to, and so send its password to (T8). Pure.
+/* sock_scope.h - which announced addresses a client may connect to, and so send its password to (T8).
  *
  * The check applies to socket addresses, after name resolution: "localhost", "0x7f.1" and any DNS name can all lead
  * to a loopback address. */
@@ -22,5 +22,9 @@ enum rli_scope rli_address_scope(const struct rli_address *address);
 /* May the client connect to an address that a source in `source_scope` has announced? A loopback, unspecified or
  * link-local address is accepted only from a source in the same scope. */
 bool rli_scope_allows(enum rli_scope source_scope, const struct rli_address *announced);
+
+/* May `host` be at this loopback address although a remote source has announced it? That holds for this machine's own name, which
+ * Debian maps to 127.0.1.1. If the user has `listed` the name, any loopback address will do. This function asks for the host name. */
+bool rli_is_own_name(const char *host, const struct rli_address *address, bool listed);
 
 #endif

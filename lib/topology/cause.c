@@ -19,12 +19,19 @@ static bool begins(const struct rli_failure *failure, const char *words)
     return failure->words_len >= strlen(words) && memcmp(failure->words, words, strlen(words)) == 0;
 }
 
-static int hint_of_tls(const struct rli_failure *failure, bool behind_sentinel)
+static int hint_of_plain_port(enum rli_url_kind kind, const struct rli_node *node)
+{
+    if (kind == RLI_URL_CLUSTER && node->origin && !node->target)
+        return RL_HINT_ANNOUNCED_PLAIN_PORT;
+    return kind == RLI_URL_SENTINEL ? RL_HINT_SENTINEL_TLS : RL_HINT_PLAIN_PORT;
+}
+
+static int hint_of_tls(const struct rli_failure *failure, enum rli_url_kind kind, const struct rli_node *node)
 {
     if (says(failure, "client certificate"))
         return RL_HINT_CLIENT_CERTIFICATE;
     if (says(failure, "is this a TLS port") || says(failure, "closed during the handshake") || failure->sys_errno != EPROTO)
-        return behind_sentinel ? RL_HINT_SENTINEL_TLS : RL_HINT_PLAIN_PORT;
+        return hint_of_plain_port(kind, node);
     if (says(failure, RLI_ONLY_ANNOUNCED_NAME))
         return RL_HINT_ANNOUNCED_CERTIFICATE;
     return says(failure, "certificate") || says(failure, "mismatch") ? RL_HINT_CERTIFICATE : RL_HINT_NONE;
@@ -51,6 +58,9 @@ static int hint_of_kind(const struct rli_failure *failure, const struct rli_node
     if (node->role == RLI_ROLE_STANDALONE)
         return begins(failure, "MOVED ") || begins(failure, "ERR SELECT is not allowed in cluster") ? RL_HINT_CLUSTER
                                                                                                     : RL_HINT_NONE;
+    if (node->url->db && node->url->kind == RLI_URL_CLUSTER &&
+        (begins(failure, "ERR SELECT is not") || begins(failure, "ERR DB index")))
+        return RL_HINT_CLUSTER_DB;
     if (node->role != RLI_ROLE_SOURCE)
         return begins(failure, RLI_LACKS_IDS) ? RL_HINT_NOT_CLUSTER : RL_HINT_NONE;
     if (node->sentinel)
@@ -85,7 +95,7 @@ static int hint_of_connecting(const struct rli_failure *failure, const struct rl
         return RL_HINT_NONE;
     if (failure->step == RLI_STEP_RESOLVE && failure->sys_errno == ETIMEDOUT)
         return RL_HINT_SLOW_RESOLVER;
-    if (node->origin)
+    if (node->origin && !node->target)
         return RL_HINT_ANNOUNCED_ADDRESS;
     if (failure->step == RLI_STEP_RESOLVE)
         return RL_HINT_HOST_NAME;
@@ -97,7 +107,7 @@ static int hint_of(const struct rli_failure *failure, const struct rli_voter *vo
     bool behind_sentinel = voter->url->kind == RLI_URL_SENTINEL;
 
     if (failure->step == RLI_STEP_TLS)
-        return hint_of_tls(failure, behind_sentinel);
+        return hint_of_tls(failure, voter->url->kind, node);
     if (failure->step == RLI_STEP_RESOLVE || failure->step == RLI_STEP_CONNECT)
         return hint_of_connecting(failure, node);
     if (may_expect_tls(failure, node))

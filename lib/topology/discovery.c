@@ -446,6 +446,7 @@ static struct rli_shard *open_shard(struct rli_discovery *d, const struct rli_sl
         node->canary_key = shard->canary;
     node->has_epoch = d->rules->has_epochs;
     node->epoch = primary->epoch;
+    node->named_id = node->has_epoch ? shard->primary.run : shard->primary.id;
     return shard;
 }
 
@@ -548,9 +549,25 @@ static void change_routes(struct rli_discovery *d, rli_instant now)
     list_shards(d);
     for (uint32_t i = 0; i < gone_count; i++) {
         rli_node_retire(gone[i]->node, now);
+        gone[i]->node->named_id = gone[i]->node->conn.greeting.named_id = NULL;
         rli_free(gone[i]);
     }
     engine_sink(d)->deaf(servers_of(d)->owner, d->sources.voter->index, now); /* waiters follow their slots */
+}
+
+/* The Sentinels may learn the primary's run id after the handshake, and a new one after its restart (T16). */
+static void check_run_id(struct rli_discovery *d, rli_instant now)
+{
+    struct rli_shard *shard = d->owners[0];
+    struct rli_node *node = shard->node;
+    const char *run = d->sources.majority.primaries->run;
+
+    if (strcmp(shard->primary.run, run) != 0) {
+        memcpy(shard->primary.run, run, sizeof shard->primary.run);
+        rli_node_end_backoff(node); /* The last handshake may have failed because of the former id. */
+    }
+    if (node->state == RLI_NODE_READY && rli_greeting_is_wrong_server(&node->conn.greeting, rli_until(now, node->conn.greeted)))
+        rli_node_reopen(node, now);
 }
 
 static void adopt(struct rli_discovery *d, rli_instant now)
@@ -559,6 +576,8 @@ static void adopt(struct rli_discovery *d, rli_instant now)
         return;
     if (!is_unchanged(d, now))
         change_routes(d, now);
+    if (d->rules->has_epochs && d->owners[0])
+        check_run_id(d, now);
     for (uint32_t i = 0; i < d->shard_count && d->sources.tally.served == RLI_SLOTS; i++)
         d->shards[i]->node->key_named_until = rli_add(d->sources.majority_started, RLI_POLL_VALIDITY);
 }

@@ -5,6 +5,7 @@
 #include "topology/topology.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
 
 static const rli_span a_moment = 25 * RLI_MS; /* for another client to write the canary of a new server */
@@ -16,6 +17,9 @@ struct addressed_node {
     struct rli_node node; /* first */
     struct rli_url url;   /* borrows the credentials from the voter's */
     char host[RLI_ENDPOINT], shown[RLI_ENDPOINT];
+    /* With a target, this is the voter's URL with that target as its first host (T8). */
+    struct rli_url origin;
+    struct rli_url_host origin_hosts[1 + RLI_MAX_URL_HOSTS];
     struct rli_address pinned;
 };
 
@@ -196,6 +200,23 @@ static bool is_listed(const struct rli_url *url, const struct rli_endpoint *endp
     return false;
 }
 
+static void apply_address_map(struct addressed_node *added, const struct rli_url *url)
+{
+    struct rli_node *node = &added->node;
+    char announced[RLI_ENDPOINT], target[RLI_ENDPOINT];
+
+    node->target = url->hosts ? rli_address_map_find(&node->env->address_map, added->host, added->url.port) : NULL;
+    if (!node->target)
+        return;
+    added->origin_hosts[0] = *node->target;
+    memcpy(added->origin_hosts + 1, url->hosts, url->host_count * sizeof *url->hosts);
+    added->origin = (struct rli_url){.host = node->target->host, .hosts = added->origin_hosts, .host_count = 1 + url->host_count};
+    node->origin = &added->origin;
+    rli_url_endpoint(&added->url, announced);
+    rli_url_endpoint(&(struct rli_url){.host = node->target->host, .port = node->target->port}, target);
+    snprintf(added->shown, sizeof added->shown, "%.130s via %.130s", announced, target);
+}
+
 struct rli_node *rli_servers_add_at(struct rli_voter *voter, const struct rli_endpoint *endpoint, enum rli_role role)
 {
     struct rli_node *node = reuse(voter);
@@ -209,8 +230,9 @@ struct rli_node *rli_servers_add_at(struct rli_voter *voter, const struct rli_en
     added->url = (struct rli_url){.host = added->host,
                                   .port = endpoint->port,
                                   .shown = added->shown,
-                                  .db = role == RLI_ROLE_PRIMARY ? voter->url->db : 0,
-                                  .tls = voter->url->tls};
+                                  .db = role == RLI_ROLE_PRIMARY || endpoint->selects ? voter->url->db : 0,
+                                  .kind = voter->url->kind,
+                                  .tls = endpoint->sentinel ? voter->url->sentinel_tls : voter->url->tls};
     if (endpoint->pinned) {
         added->pinned = *endpoint->pinned;
         added->url.pinned = &added->pinned;
@@ -222,6 +244,7 @@ struct rli_node *rli_servers_add_at(struct rli_voter *voter, const struct rli_en
     node->keeps_locks = role == RLI_ROLE_PRIMARY;
     node->origin = is_listed(voter->url, endpoint) ? NULL : voter->url;
     node->source_scope = endpoint->source_scope;
+    apply_address_map(added, voter->url);
     rli_servers_copy_login(node, voter->url);
     return node;
 }

@@ -103,7 +103,7 @@ void rli_session_open(struct rli_session *session, struct rli_voter *voter, enum
     }
     if (target == RLI_TARGET_URL)
         session->node->url = voter->url;
-    if (target != RLI_TARGET_ANNOUNCED)
+    if (target != RLI_TARGET_ANNOUNCED && !session->node->target)
         session->node->origin = NULL;
     session->node->sink = &sink;
     rli_node_connect(session->node, now);

@@ -61,6 +61,7 @@ static struct rli_source *add(struct rli_sources *sources, struct rli_endpoint e
     struct rli_source **link = &sources->first;
 
     endpoint.sentinel = !sources->rules->asks_primaries;
+    endpoint.selects = sources->rules->asks_primaries; /* Placeholders go over this connection (T13). */
     if (!source)
         return NULL;
     if (!endpoint.sentinel || (source->queries = rli_calloc(sizeof *source->queries)))

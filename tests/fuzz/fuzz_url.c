@@ -49,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         MUST(rc == RL_E_INVALID || rc == RL_E_UNSUPPORTED);
         MUST(fault.at <= length && fault.what > 0 &&
              (fault.what <= RL_FAULT_URL_QUERY || (fault.what >= RL_FAULT_URL_SEPARATOR && fault.what <= RL_FAULT_URL_SENTINEL) ||
-              fault.what == RL_FAULT_URL_HOSTS || fault.what == RL_FAULT_CLUSTER_DB));
+              fault.what == RL_FAULT_URL_HOSTS || fault.what == RL_FAULT_URL_SENTINELS));
     }
     free(list);
     return 0;

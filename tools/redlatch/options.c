@@ -94,6 +94,8 @@ static const struct row rows[] = {
      RL_TRUST_ALL, 0},
     {0, "node-timeout", "TIME", "timeout for each server (default: 1s)", ALL, DURATION, AT(node_timeout_ms), 1, 600000},
     {0, "proxy", NULL, "the URLs lead to a proxy such as twemproxy", ALL, SET, AT(proxy), 1, 0},
+    {0, "address-map", "FROM=TO,...", "connect to TO where Sentinels or cluster nodes announce FROM", ALL, TEXT, AT(address_map), 0,
+     0},
     {0, "ca-file", "FILE", "CA certificates to trust (default: the system's)", ALL, TEXT, AT(ca_file), 0, 0},
     {0, "ca-dir", "DIR", "directory of CA certificates to trust", ALL, TEXT, AT(ca_dir), 0, 0},
     {0, "cert-file", "FILE", "client certificate", ALL, TEXT, AT(cert_file), 0, 0},

@@ -29,6 +29,7 @@ struct options {
     const char *urls, *urls_file, *config, *prefix, *value;
     int64_t node_timeout_ms, trust, proxy; /* trust: enum rl_trust; 0 = not given */
     /* TLS */
+    const char *address_map;
     const char *ca_file, *ca_dir, *cert_file, *key_file, *server_name;
     int64_t verify, min_version; /* 0 = not given; verify: 1 + enum rl_tls_verify */
     /* the lock */

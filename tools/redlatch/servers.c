@@ -143,6 +143,8 @@ static void apply_flags(const struct options *options)
         o->node_timeout_ms = options->node_timeout_ms;
     if (options->prefix)
         o->prefix = options->prefix;
+    if (options->address_map)
+        o->address_map = options->address_map;
     if (options->proxy)
         o->proxy = 1;
     apply_tls_flags(options);

@@ -179,6 +179,14 @@ static void the_tool_behind_sentinel(void **state)
 
     (void)state;
     check_the_tool(d);
+    snprintf(url, sizeof url, "redis+sentinel://127.0.0.1:%d/" TS_SERVICE, ts_member_of(d, ts_sentinel_at(d, 0))->port);
+    ends_with(0, "run", "-w", "20s", "--urls", url, "notice", "--", "true");
+    contains(output, "lists 1 of 3 Sentinels");
+    ends_with(0, "elect", "--urls", url, "notice", "--", "true");
+    contains(output, "?sentinels=3");
+    snprintf(url + strlen(url), sizeof url - strlen(url), "?sentinels=3");
+    ends_with(0, "run", "-w", "20s", "--urls", url, "notice", "--", "true");
+    assert_null(strstr(output, "warning"));
     snprintf(url, sizeof url, "%s?sentinel_password=CHANGE-THAT", d->url);
     ends_with(78, "status", "--urls", url, "job");
     assert_null(strstr(output, "CHANGE-THAT"));
@@ -846,6 +854,58 @@ static void certificates_of_announced_hosts(void **state)
     for (size_t i = 0; i < COUNT(guards); i++)
         ts_port_release(guards[i]);
 }
+
+static void sentinels_and_servers_differ_in_tls(void **state)
+{
+    char dir[256], url[URL];
+
+    (void)state;
+    ts_make_dir(dir, sizeof dir);
+    struct files ca = issue(dir, "ca", NULL, NULL), all = issue(dir, "all", "ca", "IP:127.0.0.1");
+    ts_deployment *d =
+        ts_sentinel_start(&(ts_deployment_options){.sentinels = 1, .tls_cert = all.cert, .tls_key = all.key, .tls_ca = ca.cert});
+    ts_server *sentinel = ts_sentinel_at(d, 0);
+    rl_options options = options_for(RL_TRUST_ALL, SOON);
+
+    snprintf(url, sizeof url, "rediss+sentinel://127.0.0.1:%d/" TS_SERVICE "?sentinel_tls=false&ssl_ca_certs=%s",
+             ts_server_port(sentinel), ca.cert);
+    expect(cycle_once(url, options, 0), RL_OK);
+    assert_string_equal(ts_command(sentinel, "SENTINEL MONITOR plain 127.0.0.1 %d 1", ts_server_port(ts_server_start(NULL))), "OK");
+    snprintf(url, sizeof url, "redis+sentinel://127.0.0.1:%d/plain?sentinel_tls=true&ssl_ca_certs=%s",
+             ts_member_of(d, sentinel)->port, ca.cert);
+    expect(cycle_once(url, options, 0), RL_OK);
+    *strchr(url, '&') = '\0'; /* The Sentinel's certificate is verified, too. */
+    expect(cycle_once(url, options, 0), RL_E_NO_QUORUM);
+}
+
+/* The map that the message advises repairs it. The certificate names only the target. */
+static void a_cluster_announces_its_plain_port(void **state)
+{
+    char dir[256], url[URL], port[16], map[128];
+    int guard, guards[2], plain = ts_port_reserve_pair(10000, guards);
+
+    (void)state;
+    ts_make_dir(dir, sizeof dir);
+    struct files ca = issue(dir, "ca", NULL, NULL), own = issue(dir, "own", "ca", "DNS:localhost");
+    snprintf(port, sizeof port, "%d", ts_port_reserve(&guard));
+    ts_server *node = ts_server_start_with(&(ts_server_options){
+        .port = plain,
+        .args = (const char *const[]){"--cluster-enabled", "yes", "--cluster-announce-ip", "127.0.0.1", "--tls-port", port,
+                                      "--tls-cert-file", own.cert, "--tls-key-file", own.key, "--tls-auth-clients", "no",
+                                      "--tls-ca-cert-file", ca.cert, NULL}});
+    ts_add_all_slots(node);
+    snprintf(url, sizeof url, "rediss+cluster://localhost:%s", port);
+    const char *version = ts_info(node, "redis_version");
+    bool is_old = strncmp(version, "6.", 2) == 0 || strncmp(version, "7.0.", 4) == 0;
+    ends_with(is_old ? 69 : 0, "run", "-n", "--urls", url, "--ca-file", ca.cert, "job", "--", "true");
+    if (is_old)
+        contains(output, "CLUSTER SLOTS may give a TLS client the plain port");
+    snprintf(map, sizeof map, "127.0.0.1:%d=localhost:%s", plain, port);
+    ends_with(0, "run", "-w", "20s", "--urls", url, "--ca-file", ca.cert, "--address-map", map, "job", "--", "true");
+    ts_port_release(guard);
+    ts_port_release(guards[0]);
+    ts_port_release(guards[1]);
+}
 #endif
 
 static int start_group(void **state)
@@ -878,6 +938,8 @@ int main(void)
         ts_test(a_replica_or_an_ipv6_address_is_named),
 #if TS_TLS
         ts_test(certificates_of_announced_hosts),
+        ts_test(sentinels_and_servers_differ_in_tls),
+        ts_test(a_cluster_announces_its_plain_port),
 #endif
     };
 

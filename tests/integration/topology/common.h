@@ -19,7 +19,7 @@ struct topology_case {
 #function, (function), (flags)                                                                                             \
     }
 extern const struct topology_case failover_cases[], poll_cases[], resharding_cases[], feature_cases[], resource_cases[],
-    fixture_cases[], sharing_cases[], placeholder_cases[], access_cases[], large_cluster_cases[], sentinel_cases[];
+    fixture_cases[], sharing_cases[], placeholder_cases[], access_cases[], large_cluster_cases[], sentinel_cases[], address_cases[];
 
 /* For what has to happen, however busy the machine is. */
 enum { PATIENCE_MS = 40000 };

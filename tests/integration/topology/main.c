@@ -111,7 +111,7 @@ static int select_cases(struct selected *ret_cases)
 {
     const struct topology_case *const lists[] = {failover_cases, poll_cases,          resharding_cases, feature_cases,
                                                  resource_cases, fixture_cases,       sharing_cases,    placeholder_cases,
-                                                 access_cases,   large_cluster_cases, sentinel_cases};
+                                                 access_cases,   large_cluster_cases, sentinel_cases,   address_cases};
     int count = 0;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         for (const struct topology_case *c = lists[i]; c->name != NULL; c++) {

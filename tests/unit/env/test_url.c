@@ -877,8 +877,14 @@ static void topology_urls_have_their_faults(void **state)
         {"redis+cluster://a", "?sentinel_password=p", RL_FAULT_URL_QUERY},
         {"redis://a", "?sentinel_password=p", RL_FAULT_URL_QUERY},
         {"redis://a,", "b", RL_FAULT_URL_NO_SCHEME},
-        {"", "redis+cluster://a/1", RL_FAULT_CLUSTER_DB},
-        {"", "redis+cluster://a,b?db=1", RL_FAULT_CLUSTER_DB},
+        {"redis+cluster://a", "?sentinels=3", RL_FAULT_URL_QUERY},
+        {"rediss://a", "?sentinel_tls=false", RL_FAULT_URL_QUERY},
+        {"redis+sentinel://a/m?sentinels=", "0", RL_FAULT_URL_SENTINELS},
+        {"redis+sentinel://a/m?sentinels=", "17", RL_FAULT_URL_SENTINELS},
+        {"redis+sentinel://a/m?sentinels=", "b:26379", RL_FAULT_URL_SENTINELS},
+        {"redis+sentinel://a/m?sentinels=3&sentinels=", "5", RL_FAULT_URL_CONFLICT},
+        {"redis+sentinel://a/m?sentinel_tls=", "maybe", RL_FAULT_URL_VALUE},
+        {"redis+sentinel://a/m", "?sentinel_tls=false&ssl_ca_certs=ca", RL_FAULT_URL_PLAIN},
     };
     rl_options options;
     char list[100];
@@ -910,9 +916,52 @@ static void topology_urls_have_their_faults(void **state)
     assert_int_equal(rl_find_fault("redis+sentinel://a/m", &options, NULL, NULL), RL_FAULT_URL_PROXY);
 }
 
+static void address_maps_are_checked(void **state)
+{
+    static const struct {
+        const char *map;
+        int fault;
+    } cases[] = {
+        {"", RL_FAULT_NONE},
+        {"a:1=b:1", RL_FAULT_NONE},
+        {" a:1 = b:1,\n[::1]:1=a:1 10.0.0.1:1=[fe80::1%25eth0]:2, ", RL_FAULT_NONE},
+        {"s1:26379=s2:26379,s2:26379=s1:26379", RL_FAULT_NONE},
+        {"a:1", RL_FAULT_ADDRESS_MAP},
+        {"a:1=", RL_FAULT_ADDRESS_MAP},
+        {"=a:1", RL_FAULT_ADDRESS_MAP},
+        {"a=b", RL_FAULT_ADDRESS_MAP},
+        {"a:1=b:0", RL_FAULT_ADDRESS_MAP},
+        {"a:1=b:1=c:1", RL_FAULT_ADDRESS_MAP},
+        {"a:1=b:1,c:1", RL_FAULT_ADDRESS_MAP},
+        {"a:1=/run/redis.sock", RL_FAULT_ADDRESS_MAP},
+        {"a:1=:secret@b:1", RL_FAULT_ADDRESS_MAP},
+        {"a:1=b:1,A:1=c:1", RL_FAULT_ADDRESS_MAP_TWICE},
+        {"a:1=127.0.0.1:1,b:1=127.1:1", RL_FAULT_ADDRESS_MAP_TWICE},
+        {"s1:26379=s2:26379", RL_FAULT_ADDRESS_MAP_TWICE},
+    };
+    static char large[513 * 16];
+    rl_options options;
+
+    (void)state;
+    rl_options_init(&options);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        options.address_map = cases[i].map;
+        int fault = rl_find_fault("redis+sentinel://s1,s2/m", &options, NULL, NULL);
+        if (fault != cases[i].fault)
+            fail_msg("%s: %s", cases[i].map, rl_strfault(fault));
+    }
+    options.address_map = large;
+    for (int port = 1, length = 0; port <= 513; port++) {
+        length += snprintf(large + length, sizeof large - (size_t)length, "a:%d=b:%d,", port, port);
+        if (port >= 512)
+            assert_int_equal(rl_find_fault("redis+cluster://a/1", &options, NULL, NULL), port > 512 ? RL_FAULT_ADDRESS_MAP : 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(address_maps_are_checked),
         cmocka_unit_test(every_form_has_its_parts),
         cmocka_unit_test(a_list_is_cut_at_commas),
         cmocka_unit_test(every_prefix_is_valid_or_refused_in_its_place),

@@ -8,8 +8,10 @@
 #include "proto/hash_slot.h"
 #include "proto/map_parser.h"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
@@ -498,6 +500,60 @@ static void local_addresses_are_accepted_only_from_their_own_scope(void **state)
     }
 }
 
+static bool is_own(const char *host, const char *numeric, bool listed)
+{
+    struct rli_address address = {.size = sizeof(struct sockaddr_in)};
+    struct sockaddr_in peer = {.sin_family = AF_INET};
+
+    assert_int_equal(inet_pton(AF_INET, numeric, &peer.sin_addr), 1);
+    memcpy(address.bytes, &peer, sizeof peer);
+    return rli_is_own_name(host, &address, listed);
+}
+
+static void only_the_machines_own_name_may_be_loopback(void **state)
+{
+    char own[256] = "";
+
+    (void)state;
+    assert_true(is_own("db.test", "127.0.1.1", true));
+    assert_true(is_own("db.test", "127.0.0.1", true));
+    assert_false(is_own("db.test", "169.254.1.2", true));
+    assert_false(is_own("not-this-machine.test", "127.0.1.1", false));
+    assert_false(is_own("localhost", "127.0.0.1", true));
+    assert_false(is_own("127.0.1.1", "127.0.1.1", true));
+    assert_int_equal(gethostname(own, sizeof own - 1), 0);
+    assert_int_equal(is_own(own, "127.0.1.1", false), is_own(own, "127.0.1.1", true)); /* The machine may be called localhost. */
+    assert_false(is_own(own, "127.0.0.1", false));
+}
+
+static void the_sentinels_heard_from_last_are_kept(void **state)
+{
+    static struct rli_sentinel_list list;
+    struct rli_codec *reader = rli_codec_new();
+    struct rli_reply reply;
+    char text[200];
+
+    (void)state;
+    rli_map_parser_begin(&parser, RLI_SENTINEL_SENTINELS, (struct rli_map_source){.host = "h"}, &map);
+    parser.list = &list;
+    assert_true(rli_codec_feed(reader, "*90\r\n", 5));
+    for (int i = 0; i < 90; i++) {
+        int age = 10 + i * 7 % 90;
+        int length =
+            snprintf(text, sizeof text, "*8\r\n+ip\r\n+a\r\n+port\r\n+%d\r\n+runid\r\n+id%d\r\n+last-hello-message\r\n+%d\r\n", age,
+                     i, age * 300);
+        assert_true(rli_codec_feed(reader, text, (size_t)length));
+    }
+    assert_int_equal(rli_codec_next_map(reader, &parser, &reply), RLI_NEXT_REPLY);
+    assert_int_equal(rli_map_parser_end(&parser, &reply), RLI_MAP_OK);
+    assert_int_equal(list.count, RLI_MAX_KNOWN_SENTINELS);
+    for (uint32_t i = 0; i < list.count; i++) {
+        assert_in_range(list.known[i].server.port, 10, 10 + RLI_MAX_KNOWN_SENTINELS - 1);
+        assert_int_equal(list.known[i].down, list.known[i].server.port > 20);
+    }
+    rli_codec_free(reader);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin_case, end_case)
 
 int main(void)
@@ -508,6 +564,8 @@ int main(void)
         CASE(cluster_slots_is_read_in_every_version),
         CASE(a_source_is_no_primary_unless_it_lists_itself),
         CASE(sentinel_master_is_read),
+        CASE(the_sentinels_heard_from_last_are_kept),
+        CASE(only_the_machines_own_name_may_be_loopback),
         CASE(bad_replies_are_named_and_leave_no_map),
         CASE(large_replies_are_read_up_to_the_limits),
         CASE(the_parser_survives_each_failed_allocation),
