@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Check that docs/protocol.md defines every rule that the sources cite, each once, and every Lua script.
 
-Product code may cite only rules; tests may also cite the test scenarios. The check first runs on
+Product code may cite only rules; tests may also cite tests/scenarios.md. The check first runs on
 small trees with known faults, to show that it finds them.
 
 usage: protocol.py      (from anywhere)
@@ -20,6 +20,7 @@ from pathlib import Path
 # codes, and the names of test servers (P1).
 ID = r"(?<![-\w%$\\])(?:[ABD-OQ-Z][1-9]\d?(?:\.\d+|b)?|design \d+)\b"
 DEFINITION = re.compile(rf"^(?:\* \*\*|### )({ID}'?)", re.MULTILINE)
+SCENARIOS = "tests/scenarios.md"
 PRODUCT = ("lib", "include", "tools", "examples")
 SUFFIXES = {".c", ".h", ".cpp", ".hpp", ".lua", ".py", ".sh", ".pml", ".toml", ".md", ".build"}
 
@@ -28,7 +29,7 @@ def citations(root: Path, directory: str) -> list[tuple[str, str]]:
     """Each id cited under the directory, with its file and line."""
     found = []
     for path in sorted((root / directory).rglob("*")):
-        if path.suffix in SUFFIXES and path.is_file() and path.name != Path(__file__).name:
+        if path.suffix in SUFFIXES and path.is_file() and path.name != Path(__file__).name and path != root / SCENARIOS:
             lines = path.read_text(encoding="utf-8", errors="replace").splitlines()
             for number, line in enumerate(lines, 1):
                 place = f"{path.relative_to(root)}:{number}"
@@ -39,8 +40,8 @@ def citations(root: Path, directory: str) -> list[tuple[str, str]]:
 def check(root: Path) -> tuple[list[str], int]:
     """The problems, and the number of citations."""
     document = (root / "docs/protocol.md").read_text(encoding="utf-8")
-    rules = Counter(DEFINITION.findall(document.partition("\n## Test scenarios\n")[0]))
-    everything = Counter(DEFINITION.findall(document))
+    rules = Counter(DEFINITION.findall(document))
+    everything = rules + Counter(DEFINITION.findall((root / SCENARIOS).read_text(encoding="utf-8")))
     problems = [f"{name} is defined {count} times" for name, count in everything.items() if count > 1]
     total = 0
     for directories, defined in ((PRODUCT, rules), (("tests",), everything)):
@@ -59,7 +60,8 @@ def check(root: Path) -> tuple[list[str], int]:
 
 def self_test() -> None:
     sound = {
-        "docs/protocol.md": "\n| `take` |\n* **S1.1** Rule.\n\n## Test scenarios\n* **A1** Case.\n",
+        "docs/protocol.md": "\n| `take` |\n* **S1.1** Rule.\n",
+        SCENARIOS: "* **A1** Case.\n",
         "lib/proto/script.h": "    RLI_SCRIPT_TAKE,\n",
         "lib/a.c": "/* S1.1, in C11 with -O2 */\n",
         "tests/a.c": "/* A1 on P2 */\n",
@@ -69,7 +71,7 @@ def self_test() -> None:
         ({"lib/a.c": "/* S1.10 */\n"}, ["lib/a.c:1: S1.10 is not defined"]),
         ({"lib/a.c": "/* A1 */\n"}, ["lib/a.c:1: A1 is not defined"]),
         ({"tests/a.c": "\n/* design 7 */\n"}, ["tests/a.c:2: design 7 is not defined"]),
-        ({"docs/protocol.md": sound["docs/protocol.md"] + "* **S1.1** Case.\n"}, ["S1.1 is defined 2 times"]),
+        ({SCENARIOS: sound[SCENARIOS] + "* **S1.1** Case.\n"}, ["S1.1 is defined 2 times"]),
         ({"tests/a.c": ""}, ["no citation found in tests"]),
         ({"lib/proto/script.h": "    RLI_SCRIPT_GIVE,\n"}, ["script give is not described"]),
         ({"lib/proto/script.h": ""}, ["no script found in lib/proto/script.h"]),
@@ -89,7 +91,7 @@ def main() -> None:
     self_test()
     problems, total = check(Path(__file__).resolve().parents[2])
     if problems:
-        sys.exit("\n".join([*problems, "See docs/protocol.md."]))
+        sys.exit("\n".join([*problems, f"See docs/protocol.md and {SCENARIOS}."]))
     print(f"{total} citations, all defined")
 
 
