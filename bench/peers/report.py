@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Replace the comparison tables in docs/performance.md with the results of run.py --json.
+"""Replace the comparison tables in bench/results.md with the results of run.py --json, and draw docs/peers.svg from them.
 
-usage: bench/peers/report.py RESULTS [DOCUMENT]
+usage: bench/peers/report.py [RESULTS [DOCUMENT]]
+
+Without RESULTS, only the chart is drawn. The chart of another DOCUMENT is written beside it.
 """
 
 from __future__ import annotations
@@ -13,7 +15,16 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-DOCUMENT = Path(__file__).resolve().parents[2] / "docs" / "performance.md"
+import chart
+
+ROOT = Path(__file__).resolve().parents[2]
+DOCUMENT = ROOT / "bench" / "results.md"
+CHART = ROOT / "docs" / "peers.svg"
+PANELS = {
+    "Cycle": "Cycle time (redlatch = 1)",
+    "Time per lock, 256 concurrent": "Time per lock, 256 concurrent (redlatch = 1)",
+    "Hand-off latency (ms)": "Hand-off latency, 16 waiters (ms)",
+}
 MISSING = "–"
 
 Peer = dict[str, Any]
@@ -132,13 +143,31 @@ def replace_block(document: Path, script: str, lines: Iterable[str]) -> None:
     print(f"Updated {document}. Check the version, hardware and commentary around the tables.")
 
 
+def read_column(document: str, heading: str) -> dict[str, float]:
+    """The figures by library, from the first table that has this column."""
+    for block in document.split("\n\n"):
+        header, *rows = ([cell.strip() for cell in line.split("|")[1:-1]] for line in block.split("\n"))
+        if heading in header:
+            at = header.index(heading)
+            return {row[0]: float(row[at].replace(",", "")) for row in rows[1:] if row[at] != MISSING}
+    sys.exit(f"no table has the column {heading}")
+
+
 def main() -> None:
-    if len(sys.argv) not in (2, 3):
+    if len(sys.argv) > 3 or any(argument.startswith("-") for argument in sys.argv[1:]):
         sys.exit(__doc__.strip())
-    results = json.loads(Path(sys.argv[1]).read_text(encoding="utf-8"))
-    if "scenarios" not in results["peers"].get("redlatch", {}):
-        sys.exit(f"{sys.argv[1]} has no results for redlatch")
-    replace_block(Path(sys.argv[2]) if len(sys.argv) == 3 else DOCUMENT, "report.py", comparison(results))
+    document, picture = DOCUMENT, CHART
+    if len(sys.argv) == 3:
+        document, picture = Path(sys.argv[2]), Path(sys.argv[2]).with_suffix(".svg")
+    if len(sys.argv) > 1:
+        results = json.loads(Path(sys.argv[1]).read_text(encoding="utf-8"))
+        if "scenarios" not in results["peers"].get("redlatch", {}):
+            sys.exit(f"{sys.argv[1]} has no results for redlatch")
+        replace_block(document, "report.py", comparison(results))
+    tables = document.read_text(encoding="utf-8")
+    panels = {title: read_column(tables, heading) for heading, title in PANELS.items()}
+    picture.write_text(chart.draw(panels, "redlatch"), encoding="utf-8")
+    print(f"Drew {picture}.")
 
 
 if __name__ == "__main__":

@@ -185,7 +185,7 @@ def compare(reps: int, ms: int) -> list[str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--write", nargs="?", const=DOCUMENT, type=Path, metavar="FILE", help="update docs/performance.md, or FILE")
+    parser.add_argument("--write", nargs="?", const=DOCUMENT, type=Path, metavar="FILE", help="update bench/results.md, or FILE")
     parser.add_argument("--quick", action="store_true", help="one short repetition, to check that everything runs")
     settings = parser.parse_args()
     try:
