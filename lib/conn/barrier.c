@@ -10,13 +10,15 @@ static const rli_span clock_lasts = 250 * RLI_MS; /* as the reading that a scrip
 
 static bool ask(struct rli_node *node, enum rli_question question, struct rli_request *request, rli_instant now)
 {
+    static const char time[] = "*1\r\n$4\r\nTIME\r\n"; /* Each lock cycle sends this. */
+    bool is_plain_time = question == RLI_ASK_TIME && node->conn.plain_time;
     struct rli_command command;
 
-    if (question == RLI_ASK_TIME && !node->conn.plain_time)
-        rli_command_read_canary(&command, node->canary_key);
-    else
+    if (question != RLI_ASK_TIME)
         rli_command_ask(&command, question);
-    if (!rli_node_write(node, &command))
+    else if (!is_plain_time)
+        rli_command_read_canary(&command, node->canary_key);
+    if (is_plain_time ? !rli_node_write_bytes(node, time, sizeof time - 1) : !rli_node_write(node, &command))
         return false;
     rli_node_owed(node, request, now);
     return true;

@@ -187,6 +187,7 @@ static struct rli_heat_slot *occupy(struct rli_heat *heat, uint32_t hash)
 void rli_heat_note(struct rli_heat *heat, uint32_t hash, rli_instant now)
 {
     occupy(heat, hash)->until = rli_add(now, lasts);
+    heat->until = rli_max(heat->until, rli_add(now, lasts));
 }
 
 void rli_heat_keep(struct rli_heat *heat, uint32_t hash, rli_instant now)

@@ -178,6 +178,7 @@ static void take_and_release_with_p3_stopped(bool warm)
     ts_equal(take(client, "a3", LONG, 0, report, &lock), RL_OK);
     check_said(report, 2, RL_NODE_PENDING, NULL);
     ts_equal(said(report, 2).rtt_us, -1);
+    ts_sleep_ms(15); /* A briefer lock may be released without the script (S6.6). */
     ts_equal(rl_release(lock), RL_OK);
     ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P3 was waited for");
 

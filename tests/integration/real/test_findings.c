@@ -2,13 +2,14 @@
 /* test_findings.c - what rl_client_check finds in the settings of real servers, and that it works wherever a service refuses to tell. */
 #include "real.h"
 
-/* The codes, the worst first; but not that the server is young, which depends on how busy this machine is. */
+/* The codes, the worst first; but not that the server is young, which depends on how busy this machine is.
+ * The native release depends on its version. */
 static void found(const rl_report *report, char *ret, size_t room)
 {
     rl_finding f = {.size = sizeof f};
     *ret = '\0';
     for (size_t i = 0; rl_report_finding(report, i, &f) == RL_OK; i++)
-        if (f.code != RL_FINDING_YOUNG && f.code != RL_FINDING_ROUND_TRIP)
+        if (f.code != RL_FINDING_YOUNG && f.code != RL_FINDING_ROUND_TRIP && f.code != RL_FINDING_NATIVE_RELEASE_DENIED)
             snprintf(ret + strlen(ret), room - strlen(ret), "%s%d/%d", *ret ? " " : "", f.code, f.severity);
 }
 

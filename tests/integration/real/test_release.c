@@ -320,7 +320,8 @@ static void a_user_whose_scripts_may_not_delete(void **state)
     ts_equal(rl_client_check(client, report), RL_E_AUTH);
     check_said(report, 0, RL_NODE_ERROR, words);
 
-    rl_lock *lock = taken(client, "r4", 300);
+    rl_lock *lock = taken(client, "r4", LONG);
+    ts_sleep_ms(15); /* A briefer lock may be released without the script (S6.6). */
     ts_equal(rl_release_with(lock, 0, report), RL_E_AUTH);
     check_said(report, 0, RL_NODE_ERROR, words);
     ts_command(P1, "ACL DELUSER weak");
