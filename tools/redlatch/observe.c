@@ -13,6 +13,7 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { LEADS = 0, VACANT = 1 }; /* exit statuses */
 
@@ -31,14 +32,16 @@ static void print(const struct options *options, const char *state, const rl_lea
             json_text("why", why);
         json_close('}');
     } else {
-        printf("%s", state);
+        bool terminal = isatty(STDOUT_FILENO); /* Programs parse the piped form, so its words never change. */
+
+        printf("%s", !terminal ? state : leader ? "leader" : why ? "leader unknown" : "no leader");
         if (leader) {
-            printf("   ");
+            printf(terminal ? " " : "   ");
             print_escaped(leader->label, strlen(leader->label));
             printf("   term %lld", (long long)leader->term);
         }
         if (leader && leader->value_len)
-            printf("   ");
+            printf(terminal ? "   value " : "   ");
         for (size_t i = 0; leader && i < leader->value_len; i++) {
             unsigned char byte = ((const unsigned char *)leader->value)[i];
             printf(isprint(byte) ? "%c" : "\\x%02x", byte);

@@ -40,9 +40,11 @@ struct row {
 static const struct row rows[] = {
     {'n', "no-wait", NULL, "fail rather than wait if the lock is held", RUN | LOCK, SET, AT(wait_ms), 0, 0},
     {'w', "wait", "TIME", "give up after TIME (default: forever)", RUN | LOCK | WAIT, PATIENCE, AT(wait_ms), 0, LONGEST},
+    {0, "timeout", "TIME", "same as --wait", RUN | LOCK | WAIT, PATIENCE, AT(wait_ms), 0, LONGEST},
     {'t', "ttl", "TIME", "lease time, renewed while COMMAND runs (default: 30s)", RUN, DURATION, AT(ttl_ms), 2000, LONGEST},
     {'t', "ttl", "TIME", "lease time, renewed while leading (default: 15s)", ELECT, DURATION, AT(ttl_ms), 2000, LONGEST},
     {'t', "ttl", "TIME", "time until the lock expires (required)", LOCK | EXTEND, DURATION, AT(ttl_ms), RL_MIN_TTL_MS, LONGEST},
+    {'x', "exclusive", NULL, "take the exclusive lock (the default)", RUN | LOCK, SET, AT(exclusive), 1, 0},
     {0, "shared", NULL, "take a read lock, which excludes only the exclusive lock", RUN | LOCK, SET, AT(shared), 1, 0},
     {0, "permits", "K", "take one of the K permits of a semaphore", RUN | LOCK, NUMBER, AT(permits), 1, RL_MAX_PERMITS},
     {0, "reenter", NULL, "use the lock of an enclosing run, if it holds NAME", RUN, SET, AT(reenter), 1, 0},
@@ -64,10 +66,11 @@ static const struct row rows[] = {
     {0, "fence", "none|quorum|node", "also print a fencing token from this source (default: none)", LOCK, CHOICE, AT(fence),
      RL_FENCE_NONE, 0},
     {0, "label", "TEXT", "holder name shown to others (default: host:pid)", RUN | ELECT | LOCK, TEXT, AT(label), 0, 0},
-    {0, "token-file", "FILE", "write the token to FILE instead of standard output", LOCK, TEXT, AT(token_file), 0, 0},
-    {0, "token-file", "FILE", "read the token from FILE instead of $REDLATCH_TOKEN", EXTEND | UNLOCK, TEXT, AT(token_file), 0, 0},
+    {0, "token-file", "FILE", "write the lock token to FILE instead of standard output", LOCK, TEXT, AT(token_file), 0, 0},
+    {0, "token-file", "FILE", "read the lock token from FILE instead of $REDLATCH_TOKEN", EXTEND | UNLOCK, TEXT, AT(token_file), 0,
+     0},
     {0, "export-token", NULL, "pass REDLATCH_TOKEN to COMMAND", RUN, SET, AT(export_token), 1, 0},
-    {0, "exit-busy", "N", "exit status if the lock is held (default: 75)", RUN | LOCK, NUMBER, AT(exit_busy), 0, 255},
+    {'E', "exit-busy", "N", "exit status if the lock is held (default: 75)", RUN | LOCK, NUMBER, AT(exit_busy), 0, 255},
     {0, "exit-lost", "N|child", "exit status if the lock is lost (default: 79; child: COMMAND's)", RUN, CODE, AT(exit_lost), 0,
      255},
     {0, "status-fd", "N", "write a one-line result to file descriptor N", RUN | ELECT, NUMBER, AT(status_fd), 1, 1000000},
@@ -350,6 +353,8 @@ bool options_read(struct options *ret, enum command command, int argc, char **ar
         return say("%s: missing NAME; it goes before '--'", argv[0]), false;
     if (ret->shared && ret->permits)
         return say("%s: --shared and --permits cannot be combined", argv[0]), false;
+    if (ret->exclusive && (ret->shared || ret->permits))
+        return say("%s: --exclusive and %s cannot be combined", argv[0], ret->shared ? "--shared" : "--permits"), false;
     if (has_stray_url(ret))
         return say("--urls takes one argument; separate the URLs with commas and no spaces"), false;
     return true;

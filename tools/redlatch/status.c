@@ -20,6 +20,7 @@
 
 enum { HELD = 0, FREE = 1 };                           /* exit statuses; the third is EXIT_UNAVAILABLE */
 enum { FIRST_PAUSE_MS = 20, LONGEST_PAUSE_MS = 1000 }; /* of `wait`, between two looks */
+enum { COUNTS_SIZE = 64 };
 
 /* A look at one lock. */
 struct look {
@@ -122,14 +123,22 @@ static void print_json(const struct look *look)
     json_close('}');
 }
 
-static void print_count(const struct holders *holders, enum mode mode, const char *noun)
+/* Describes the readers and permits, as in "1 reader, 2 permits". Returns text, which is empty if there are none. */
+static const char *count_holders(const struct holders *holders, const char *separator, char text[COUNTS_SIZE])
 {
-    size_t count = 0;
+    size_t readers = 0, permits = 0;
+    int length = 0;
 
-    for (size_t i = 0; i < holders->held; i++)
-        count += holders->at[i].mode == mode;
-    if (count)
-        printf("   %zu %s%s", count, noun, count == 1 ? "" : "s");
+    for (size_t i = 0; i < holders->held; i++) {
+        readers += holders->at[i].mode == MODE_SHARED;
+        permits += holders->at[i].mode == MODE_PERMIT;
+    }
+    *text = '\0';
+    if (readers)
+        length = snprintf(text, COUNTS_SIZE, "%zu reader%s%s", readers, readers == 1 ? "" : "s", permits ? separator : "");
+    if (permits)
+        snprintf(text + length, COUNTS_SIZE - (size_t)length, "%zu permit%s", permits, permits == 1 ? "" : "s");
+    return text;
 }
 
 /* Returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
@@ -179,11 +188,12 @@ static const char *wait_words(const struct holder *holder, const char *before, c
     return text;
 }
 
-static void print_line(const struct look *look)
+/* Programs parse the piped form of this line and of those below it, so that form never changes. */
+static void print_line(const struct look *look, bool terminal)
 {
     const struct holder *holder = &look->holder;
     const char *state = state_of(look);
-    char wait[WAIT_TEXT];
+    char wait[WAIT_TEXT], counts[COUNTS_SIZE];
 
     print_escaped(look->name, look->name_len);
     print_state(look);
@@ -194,9 +204,9 @@ static void print_line(const struct look *look)
     if (holder->left_ms >= 0)
         printf("   free in %.1f s at the latest, unless it is renewed", (double)holder->left_ms / 1000);
     if (holder->waiting)
-        printf("   %u wait", holder->waiting);
-    print_count(&look->all, MODE_SHARED, "reader");
-    print_count(&look->all, MODE_PERMIT, "permit");
+        printf("   %u %s", holder->waiting, terminal ? "waiting" : "wait");
+    if (*count_holders(&look->all, "   ", counts))
+        printf("   %s", counts);
     puts(wait_words(holder, "   holder ", wait));
 }
 
@@ -259,16 +269,24 @@ static void add_time(struct table *table, int64_t ms)
         table_addf(table, "%lldd%02lldh", s / 86400, s % 86400 / 3600);
 }
 
+/* Adds the header, unless the table has it already. */
+static void add_header(struct table *table, const char *const *names)
+{
+    for (size_t i = table->count; i < table->columns; i++)
+        table_addf(table, "%s", names[i]);
+}
+
 static void add_row(struct table *table, const struct look *look)
 {
     const struct holder *holder = &look->holder;
-    bool first = table->count == 0;
-    char wait[WAIT_TEXT];
+    char wait[WAIT_TEXT], counts[COUNTS_SIZE];
 
-    for (size_t i = 0; first && i < COLUMNS; i++)
-        table_addf(table, "%s", columns[i]);
+    add_header(table, columns);
     table_add(table, look->name, look->name_len);
-    table_addf(table, "%s", state_of(look));
+    if (*count_holders(&look->all, ", ", counts))
+        table_addf(table, "%s (%s)", state_of(look), counts);
+    else
+        table_addf(table, "%s", state_of(look));
     if (holder->others)
         table_addf(table, "%s and %u more%s", *holder->label ? holder->label : "-", holder->others, wait_words(holder, ", ", wait));
     else
@@ -280,6 +298,65 @@ static void add_row(struct table *table, const struct look *look)
         table_addf(table, "-");
     add_time(table, holder->left_ms);
     table_addf(table, "%u", holder->waiting);
+}
+
+/* Prints the readers and permits for a terminal. Returns false without memory. */
+static bool print_holder_table(const struct holders *holders)
+{
+    static const char *const names[] = {"MODE", "HOLDER", "ID", "EXPIRES"};
+    struct table table = {.columns = sizeof names / sizeof *names};
+    char wait[WAIT_TEXT];
+
+    for (size_t i = 0; i < holders->held; i++) {
+        const struct holder *holder = &holders->at[i];
+        if (holder->mode == MODE_EXCLUSIVE)
+            continue;
+        add_header(&table, names);
+        if (holder->mode == MODE_PERMIT)
+            table_addf(&table, "permit %d", holder->permit);
+        else
+            table_addf(&table, "reader");
+        table_addf(&table, "%s%s", *holder->label ? holder->label : "-", wait_words(holder, ", ", wait));
+        table_addf(&table, "%s", holder->id);
+        add_time(&table, holder->left_ms);
+    }
+    return table_print(&table);
+}
+
+/* Prints each server's answer for a terminal. Returns false without memory. */
+static bool print_server_table(const struct look *look)
+{
+    static const char *const names[] = {"SERVER", "HOLDER ID", "EXPIRES", "LATENCY", "ANSWER"};
+    struct table table = {.columns = sizeof names / sizeof *names};
+
+    for (size_t i = 0; i < rl_report_count(look->report); i++) {
+        rl_node_result node = server(look, i);
+        char answer[1000];
+
+        add_header(&table, names);
+        table_add(&table, node.node, strlen(node.node));
+        table_addf(&table, "%s", *node.holder_id ? node.holder_id : "-");
+        add_time(&table, node.holder_left_ms);
+        if (node.rtt_us >= 0)
+            table_addf(&table, "%.1fms", (double)node.rtt_us / 1000);
+        else
+            table_addf(&table, "-");
+        snprintf(answer, sizeof answer, "%s%s%s", *node.holder_id ? "held" : rl_stroutcome(node.outcome), *node.cause ? ": " : "",
+                 node.cause);
+        table_add(&table, answer, strlen(answer));
+    }
+    return table_print(&table);
+}
+
+/* Prints what follows the first line of `status NAME`. */
+static void print_details(const struct look *look, bool terminal)
+{
+    if (!terminal || rl_report_count(look->report) == 0) {
+        print_holders(&look->all);
+        print_servers(look);
+    } else if (!print_holder_table(&look->all) || !print_server_table(look)) {
+        say("out of memory; lines may be missing");
+    }
 }
 
 /* On stderr, what the lines on stdout do not tell. */
@@ -315,11 +392,11 @@ static int show(const struct options *options, rl_client *client, const char *na
     } else if (table) {
         add_row(table, &look);
     } else if (!options->quiet) {
-        print_line(&look);
-        if (!options->all) {
-            print_holders(&look.all);
-            print_servers(&look);
-        }
+        bool terminal = isatty(STDOUT_FILENO);
+
+        print_line(&look, terminal);
+        if (!options->all)
+            print_details(&look, terminal);
     }
     if (!options->json)
         fflush(stdout);

@@ -114,6 +114,14 @@ static void shows_who_leads(void **state)
     output_of((const char *[]){TOOL, "elect", "--show", "shown", NULL});
     ts_equal(output_end, 0);
     ts_check(strstr(output, "led   web-3   term ") && strstr(output, "   10.0.0.3\n"), "%s", output);
+    struct tool terminal = start_on_terminal(TOOL, "elect", "--show", "shown");
+    await_text(&terminal, "leader web-3   term ");
+    await_text(&terminal, "   value 10.0.0.3\r\n");
+    ts_equal(end_of(&terminal), 0);
+    says("vacant\n", "elect", "--show", "unshown");
+    terminal = start_on_terminal(TOOL, "elect", "--show", "unshown");
+    await_text(&terminal, "no leader\r\n");
+    ts_equal(end_of(&terminal), 1);
     kill(leader.child.pid, SIGTERM);
     ts_equal(end_of(&leader), -SIGTERM);
     kill(observer.child.pid, SIGTERM);

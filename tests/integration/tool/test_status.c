@@ -134,5 +134,39 @@ static void vouches(void **state)
     ts_server_stop(one);
 }
 
+/* A terminal gets headers and whole words, while a pipe keeps the form that programs parse. */
+static void labels_columns_on_a_terminal(void **state)
+{
+    (void)state;
+    ts_equal(run_tool("lock", "--prefix", "t:", "-t", "1h", "--shared", "--label", "web-1", "mixed"), 0);
+    ts_equal(run_tool("lock", "--prefix", "t:", "-t", "2h", "--permits", "2", "--label", "web-2", "mixed"), 0);
+    ts_command(server, "ZADD {t:mixed}:queue 1 waiter");
+    struct tool one = start_on_terminal(TOOL, "status", "--prefix", "t:", "mixed");
+    await_text(&one, "   1 waiting   1 reader   1 permit\r\nMODE      HOLDER  ID                EXPIRES\r\npermit 0  web-2   ");
+    await_text(&one, "\r\nreader    web-1   ");
+    await_text(&one, "  HOLDER ID         EXPIRES  LATENCY  ANSWER\r\n");
+    await_text(&one, "  held");
+    ts_equal(end_of(&one), 0);
+    struct tool all = start_on_terminal(TOOL, "status", "--prefix", "t:", "--all");
+    await_text(&all, "mixed  held (1 reader, 1 permit)  web-2 and 1 more");
+    ts_equal(end_of(&all), 0);
+    output_of((const char *[]){TOOL, "status", "--prefix", "t:", "mixed", NULL});
+    ts_check(strstr(output, "   1 wait   1 reader   1 permit\n  permit 0   id ") && !strstr(output, "SERVER"), "%s", output);
+}
+
+static void takes_the_flags_of_flock(void **state)
+{
+    (void)state;
+    ts_equal(run_tool("run", "-x", "--timeout", "5", "-E", "9", "flocked", "true"), 0);
+    ts_equal(run_tool("lock", "-t", "1h", "--shared", "flocked"), 0);
+    ts_equal(run_tool("run", "-xn", "-E", "9", "flocked", "true"), 9);
+    ts_equal(run_tool("lock", "-t", "1h", "--exclusive", "--timeout", "0.1", "-E7", "flocked"), 7);
+    ts_equal(run_tool("wait", "--timeout=0", "flocked"), 75);
+    ts_equal(run_tool("run", "-x", "--shared", "flocked", "true"), 64);
+    ts_equal(run_tool("run", "--permits", "2", "-x", "flocked", "true"), 64);
+    ts_del(server, "rl:flocked");
+}
+
 TOOL_MAIN(2, "status", ts_test(shows_the_holder), ts_test(shows_all), ts_test(shows_json), ts_test(waits_until_it_is_free),
-          ts_test(breaks_a_lock), ts_test(vouches), ts_test(runs_under_a_lock_that_was_handed_over))
+          ts_test(breaks_a_lock), ts_test(vouches), ts_test(runs_under_a_lock_that_was_handed_over),
+          ts_test(labels_columns_on_a_terminal), ts_test(takes_the_flags_of_flock))

@@ -17,7 +17,7 @@ complain() {
 # section NAME: the options, short and long, of a subsection of the page; also those that share a text.
 section() {
     awk -v name="$1" '/^\.S[sh] / { inside = ($0 == ".Ss " name) } inside && /^\.It Fl/' "$page" |
-        grep -oE 'Fl (-[a-z-]+|[a-z])' | sed 's/^Fl /-/' | sort
+        grep -oE 'Fl (-[a-z-]+|[a-zA-Z])' | sed 's/^Fl /-/' | sort
 }
 options() {
     redlatch help "$1" | sed -nE 's/^  (..) (--[a-z-]+).*/\1\n\2/p' | tr -d ' ' | grep . | sort
