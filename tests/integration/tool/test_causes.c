@@ -208,6 +208,8 @@ static void check_kind(enum kind kind)
     for (const struct mistake *m = mistakes; m < mistakes + COUNT(mistakes); m++) {
         if (!((whole_table ? m->kinds : m->sampled) & 1U << kind))
             continue;
+        if (kind == CLUSTER && m->announced && ts_info(clusters[OPEN]->members[0].server, "redis_version")[0] == '6')
+            continue; /* Redis 6 does not apply a new announced port to its own entry while it runs. */
         write_url(m, kind, url, sizeof url);
         configure(m, kind, false);
         check_library(m, kind, url);
