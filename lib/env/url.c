@@ -43,6 +43,7 @@ struct parser {
 /* What a query has said so far. Each is -1 until it is given. */
 struct query {
     int64_t db, tls, verify, check_hostname, sentinels, sentinel_tls;
+    struct rli_slice text; /* all of it, from its '?' */
 };
 
 static void free_secret(char *secret)
@@ -299,7 +300,9 @@ static bool parameter(struct parser *p, struct rli_url *url, struct query *query
         which = RLI_PARAMETER_UNKNOWN;
     switch (which) {
     case RLI_PARAMETER_UNKNOWN:
-        return refuse(p, pair.from - 1, RL_FAULT_URL_QUERY);
+        return refuse(p, pair.from - 1,
+                      rli_url_query_fault(query->text, (struct rli_slice){pair.from, equals ? equals : pair.to},
+                                          url->kind == RLI_URL_SENTINEL));
     case RLI_PARAMETER_IGNORED: /* its value must not swallow another parameter or server */
         for (const char *c = value.from; c < value.to; c++)
             if (!is_text((unsigned char)*c) || strchr(" ;?=#/", *c))
@@ -357,6 +360,7 @@ static bool apply_tls(struct parser *p, struct rli_url *url, const struct query 
 /* The part is empty, or begins with '?'. */
 static bool read_query(struct parser *p, struct rli_url *url, struct query *query, struct rli_slice part)
 {
+    query->text = part;
     for (const char *at = part.from; at < part.to;) {
         const char *next = find((struct rli_slice){at + 1, part.to}, '&');
         struct rli_slice pair = {at + 1, next ? next : part.to};

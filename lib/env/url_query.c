@@ -3,7 +3,10 @@
  * change neither which keys a client locks nor how its connection is secured. */
 #include "env/url_query.h"
 
+#include "redlatch.h"
+
 #include <string.h>
+#include <strings.h>
 
 /* clang-format off */
 static const char *const ignored[] = {
@@ -53,6 +56,43 @@ enum rli_parameter rli_url_parameter(struct rli_slice name)
         if (rli_text_is(name, known[i].name))
             return known[i].parameter;
     return rli_text_find(name, ignored) >= 0 ? RLI_PARAMETER_IGNORED : RLI_PARAMETER_UNKNOWN;
+}
+
+static bool contains_any(struct rli_slice name, const char *const *words)
+{
+    for (; *words; words++)
+        for (const char *at = name.from; (size_t)(name.to - at) >= strlen(*words); at++)
+            if (strncasecmp(at, *words, strlen(*words)) == 0)
+                return true;
+    return false;
+}
+
+static bool query_names_any(struct rli_slice query, const char *const *words)
+{
+    const char *name = NULL;
+
+    for (const char *c = query.from; c < query.to; c++) {
+        if (*c == '&' || c == query.from) {
+            name = c + 1;
+        } else if (*c == '=' && name) {
+            if (contains_any((struct rli_slice){name, c}, words))
+                return true;
+            name = NULL;
+        }
+    }
+    return false;
+}
+
+/* Clients spell these in many ways (master_name, sentinelMasterId, redis_sentinel, addr, host[...]), so parts of names decide. */
+int rli_url_query_fault(struct rli_slice query, struct rli_slice name, bool is_sentinel_url)
+{
+    static const char *const service[] = {"sentinel", "master", "service", NULL};
+    static const char *const hosts[] = {"addr", "host", "node", "seed", "cluster", "endpoint", NULL};
+    static const char *const tuning[] = {"timeout", "retr", "pool", "interval", "random", "refresh", "keepalive", "check", NULL};
+
+    if (contains_any(name, tuning) || (!contains_any(name, service) && !contains_any(name, hosts)))
+        return RL_FAULT_URL_QUERY;
+    return is_sentinel_url || query_names_any(query, service) ? RL_FAULT_URL_SENTINEL : RL_FAULT_URL_CLUSTER;
 }
 
 int rli_url_cert_reqs(struct rli_slice value)

@@ -32,6 +32,10 @@ static inline bool rli_parameter_is_for_sentinels(enum rli_parameter parameter)
     return parameter >= RLI_PARAMETER_SENTINEL_USER && parameter <= RLI_PARAMETER_SENTINELS;
 }
 
+/* Returns the enum rl_fault for a query whose parameter `name` is refused. Removing another client's way to name Sentinels or
+ * cluster nodes would leave a URL that cannot work, so those get our form of it. */
+int rli_url_query_fault(struct rli_slice query, struct rli_slice name, bool is_sentinel_url);
+
 /* For Python's ssl_cert_reqs: 1 = verify the server's certificate, 0 = do not, -1 = not a valid value. */
 int rli_url_cert_reqs(struct rli_slice value);
 

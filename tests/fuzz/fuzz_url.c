@@ -48,8 +48,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else {
         MUST(rc == RL_E_INVALID || rc == RL_E_UNSUPPORTED);
         MUST(fault.at <= length && fault.what > 0 &&
-             (fault.what <= RL_FAULT_URL_QUERY || (fault.what >= RL_FAULT_URL_SEPARATOR && fault.what <= RL_FAULT_URL_SENTINEL) ||
-              fault.what == RL_FAULT_URL_HOSTS || fault.what == RL_FAULT_URL_SENTINELS));
+             (fault.what <= RL_FAULT_URL_QUERY || fault.what == RL_FAULT_URL_CLUSTER ||
+              (fault.what >= RL_FAULT_URL_SEPARATOR && fault.what <= RL_FAULT_URL_SENTINEL) || fault.what == RL_FAULT_URL_HOSTS ||
+              fault.what == RL_FAULT_URL_SENTINELS));
     }
     free(list);
     return 0;
