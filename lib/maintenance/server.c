@@ -25,10 +25,11 @@ bool rli_give_reason(struct rli_maintenance *m, const char *format, ...)
 
 bool rli_blame(struct rli_maintenance *m, const char *subject, const struct rli_failure *failure)
 {
-    if (failure->words_len)
-        return rli_give_reason(m, "%s: %.*s", subject, (int)failure->words_len, failure->words);
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): the text of a real errno value is static
-    return rli_give_reason(m, "%s: %s", subject, strerror(failure->sys_errno ? failure->sys_errno : ECONNRESET));
+    char cause[sizeof failure->words + 16];
+
+    rli_describe_failure(failure->step, failure->sys_errno ? failure->sys_errno : ECONNRESET, failure->words, failure->words_len,
+                         cause, sizeof cause);
+    return rli_give_reason(m, "%s: %s", subject, cause);
 }
 
 void rli_say(const struct rli_maintenance *m, const char *format, ...)

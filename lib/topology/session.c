@@ -77,6 +77,7 @@ static void lost(struct rli_request *request, const struct rli_answer *why, rli_
     (void)now;
     rli_failure_note(&session->failure, RL_NODE_UNREACHABLE, why->sys_errno ? why->sys_errno : ECONNRESET, why->text,
                      why->text ? why->text_len : 0);
+    session->failure.step = why->step;
 }
 
 static void ready(void *owner, uint32_t voter, rli_instant now)
