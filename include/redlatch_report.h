@@ -134,8 +134,8 @@ RL_API int rl_client_renewal_failure(rl_client *client, rl_report *report);
  * renewed one by one. It starts the grace period of a node that has lost its data, but writes no canary where all nodes look new.
  *
  * report: (may be NULL) what each node said; a node without a problem has RL_NODE_YES. Unless the queue is off, its text says why waiters poll there, if
- *     they do ("waiters poll: no HELLO"). Where 3 round trips take longer than node_timeout_ms, the text says so: there a lost connection may
- *     not come back. Use a longer node_timeout_ms.
+ *     they do ("waiters poll: no HELLO"). Where 3 round trips (5 with Sentinel or Cluster) take longer than node_timeout_ms,
+ *     the text says so: there a lost connection may not come back. Use a longer node_timeout_ms.
  *
  * With a Sentinel or Cluster URL it first waits up to node_timeout_ms + 100 ms for all Sentinels or primaries to answer a poll. Each shard
  *     of a cluster then gets a probe of its own, one after the other, which adds to the time below. The URL's result and findings are those
@@ -198,7 +198,9 @@ enum rl_finding_code {
     RL_FINDING_TRUST_ALL = 32,          /* trust is all, so a failover starts no grace period */
     RL_FINDING_TAGGED_PREFIX = 33,      /* trust is auto, and the prefix's hash tag leaves a cluster one canary. Since 0.4 */
     /* This one is about a single server again: it refuses DELEX or DELIFEQ, so releases use a script. Since 0.4 */
-    RL_FINDING_NATIVE_RELEASE_DENIED = 34
+    RL_FINDING_NATIVE_RELEASE_DENIED = 34,
+    RL_FINDING_FAILOVER_TTL = 35, /* the ttls that survive a failover, by the servers' settings. Since 0.4 */
+    RL_FINDING_FULL_COVERAGE = 36 /* one failed shard stops the whole cluster. Since 0.4 */
 };
 typedef struct rl_finding {
     size_t size;        /* as in rl_node_result */

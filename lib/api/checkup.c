@@ -68,7 +68,7 @@ static const char *lacks_for_queue(const struct rli_voter *voter, const struct r
 }
 
 /* What the operator should know of nodes where locks work all the same: waiters cannot queue there, though they are meant to; the node is so far
- * away that a new connection, which takes three round trips, may never be made; or it may have forgotten locks. False: one will not do, since
+ * away that a new connection may never be made; or it may have forgotten locks. False: one will not do, since
  * trust is STRICT and the server's memory may not be looked at. */
 static bool warn(const struct rli_voter *voter, const struct rli_node *node, struct rli_result *result)
 {
@@ -79,9 +79,11 @@ static bool warn(const struct rli_voter *voter, const struct rli_node *node, str
                           *missing && *memory ? "; " : "", memory);
     struct rli_answer why;
 
-    if (3 * result->rtt_us > timeout_us)
-        snprintf(text + length, sizeof text - (size_t)length, "%snode_timeout_ms is %d, but 3 round trips take %d ms",
-                 length ? "; " : "", (int)(timeout_us / 1000), (int)(3 * result->rtt_us / 1000));
+    int trips = rli_first_round_trips(voter->url->kind);
+
+    if (trips * result->rtt_us > timeout_us)
+        snprintf(text + length, sizeof text - (size_t)length, "%snode_timeout_ms is %d, but %d round trips take %d ms",
+                 length ? "; " : "", (int)(timeout_us / 1000), trips, (int)(trips * result->rtt_us / 1000));
     if (result->outcome == RL_NODE_YES && *text)
         rli_result_say(result, text, voter->url);
     if (result->sys_errno == ETIMEDOUT && !result->text) {
@@ -120,6 +122,8 @@ static void add_survey(struct rli_voter *voter)
     of[RLI_FACT_SENTINELS] = voter->survey.sentinels;
     of[RLI_FACT_UNSERVED] = voter->survey.unserved;
     of[RLI_FACT_DISAGREE] = voter->survey.disagree;
+    if (voter->survey.down_after_ms)
+        of[RLI_FACT_DETECTION] = voter->survey.down_after_ms;
 }
 
 /* Completes a voter's result and facts after its probe. Returns what warn returns. */

@@ -18,4 +18,7 @@ bool rli_finding_is_of_one_server(uint32_t which);
 /* Is that one to be made? Then *ret (but for its size and node) is it, and its severity the result; else 0. */
 int rli_finding(uint32_t which, const struct rli_facts *facts, rl_finding *ret);
 
+/* Returns the round trips of a new client's first request for that enum rli_url_kind, without TLS. */
+int rli_first_round_trips(int64_t url_kind);
+
 #endif

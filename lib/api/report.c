@@ -36,8 +36,8 @@ const char *rl_strhint(int hint)
         [RL_HINT_ANNOUNCED_ADDRESS] =
             "this is an announced address: if the server is up, make it announce one that this client can "
             "reach, or translate it with address_map",
-        [RL_HINT_TIMEOUT] =
-            "the server is down, blocked or too far for the node timeout: check the network, or raise node_timeout_ms",
+        [RL_HINT_TIMEOUT] = "the server is down, blocked or too far: node_timeout_ms must cover 3 round trips, 5 with Sentinel or "
+                            "Cluster, and more with TLS",
         [RL_HINT_PLAIN_PORT] = "if this port has no TLS, write redis instead of rediss, or use the server's tls-port",
         [RL_HINT_SENTINEL_TLS] = "check TLS on this port: redis+ or rediss+ in the URL is for the data servers, and "
                                  "?sentinel_tls=true or false for Sentinels that differ",

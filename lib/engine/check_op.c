@@ -42,6 +42,16 @@ static uint32_t know_their_batches(const struct rli_engine *engine)
     return voters;
 }
 
+static uint32_t clusters(const struct rli_engine *engine)
+{
+    uint32_t voters = 0;
+
+    for (uint32_t i = 0; i < engine->env->terms.nodes; i++)
+        if (engine->voters[i].url->kind == RLI_URL_CLUSTER)
+            voters |= rli_bit(i);
+    return voters;
+}
+
 static void ask_one_thing(const struct rli_op *op, enum rli_kind kind, enum rli_question question, uint32_t nodes,
                           rli_instant deadline, rli_instant now)
 {
@@ -64,6 +74,9 @@ RLI_COLD static void ask_aside(const struct rli_op *op, const struct rli_actions
     for (uint32_t i = 0; a->kind == RLI_EXTEND && i < op->engine->env->terms.nodes; i++)
         if (nodes & rli_bit(i) && op->engine->voters[i].facts.of[RLI_FACT_CLUSTER] == 1)
             ask_one_thing(op, RLI_ASK, op->engine->voters[i].only ? RLI_ASK_SHARDS : RLI_ASK_MIGRATING, rli_bit(i), a->wake, now);
+    for (int question = RLI_ASK_NODE_TIMEOUT; a->kind == RLI_INFO && question <= RLI_ASK_FULL_COVERAGE; question++)
+        if (!op->without_findings)
+            ask_one_thing(op, RLI_ASK, question, nodes & clusters(op->engine), a->wake, now);
     if (a->kind == RLI_EXTEND && op->engine->keep.most > 1)
         try_batches(&op->engine->rounds, op->lock, nodes & ~know_their_batches(op->engine), a->wake, now);
     if (a->kind == RLI_EXTEND && op->engine->env->queue)

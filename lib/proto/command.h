@@ -45,7 +45,9 @@ enum rli_question {
     RLI_ASK_KEEPALIVE,
     RLI_ASK_MIN_REPLICAS,
     RLI_ASK_TIME,
-    RLI_ASK_SHARDS,    /* CLUSTER INFO: only where INFO has shown cluster mode */
+    RLI_ASK_SHARDS,       /* CLUSTER INFO: only where INFO has shown cluster mode */
+    RLI_ASK_NODE_TIMEOUT, /* CONFIG GET, like the next: only with a Cluster URL */
+    RLI_ASK_FULL_COVERAGE,
     RLI_ASK_MIGRATING, /* a script on the probe key, which rli_command_ask does not build: only with a Cluster URL */
     RLI_QUESTIONS
 };

@@ -32,6 +32,8 @@ static const struct {
     {RLI_ASK_IDLE_TIMEOUT, RLI_FACT_IDLE_TIMEOUT, "timeout"},
     {RLI_ASK_KEEPALIVE, RLI_FACT_KEEPALIVE, "tcp-keepalive"},
     {RLI_ASK_MIN_REPLICAS, RLI_FACT_MIN_REPLICAS, "min-replicas-to-write"},
+    {RLI_ASK_NODE_TIMEOUT, RLI_FACT_DETECTION, "cluster-node-timeout"},
+    {RLI_ASK_FULL_COVERAGE, RLI_FACT_FULL_COVERAGE, "cluster-require-full-coverage"},
 };
 
 void rli_facts_begin(struct rli_facts *facts)

@@ -27,6 +27,8 @@ enum rli_fact {
     RLI_FACT_IDLE_TIMEOUT, /* seconds */
     RLI_FACT_KEEPALIVE,
     RLI_FACT_MIN_REPLICAS,
+    RLI_FACT_DETECTION, /* cluster-node-timeout, or the Sentinels' longest down-after-milliseconds */
+    RLI_FACT_FULL_COVERAGE,
     /* what came of it */
     RLI_FACT_INFO,       /* 1 = it answers INFO, 0 = it refuses */
     RLI_FACT_CONFIG,     /* the same of CONFIG GET */

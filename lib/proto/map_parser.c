@@ -186,7 +186,18 @@ static void finish_cluster(struct rli_map_parser *parser)
 
 /* ---- The replies of a Sentinel ---- */
 
-enum { FIELD_IP, FIELD_PORT, FIELD_RUN, FIELD_FLAGS, FIELD_FAILOVER, FIELD_EPOCH, FIELD_OTHERS, FIELD_HELLO, FIELD_UNKNOWN };
+enum {
+    FIELD_IP,
+    FIELD_PORT,
+    FIELD_RUN,
+    FIELD_FLAGS,
+    FIELD_FAILOVER,
+    FIELD_EPOCH,
+    FIELD_OTHERS,
+    FIELD_DOWN_AFTER,
+    FIELD_HELLO,
+    FIELD_UNKNOWN
+};
 enum { REQUIRED_FIELDS = 1 << FIELD_IP | 1 << FIELD_PORT | 1 << FIELD_EPOCH };
 enum { THREE_HELLOS_MS = 6000 };
 
@@ -197,8 +208,15 @@ static bool text_contains(const struct rli_element *element, const char *word)
 
 static void read_field_name(struct rli_map_parser *parser, const struct rli_element *element)
 {
-    static const char *const names[FIELD_UNKNOWN] = {
-        "ip", "port", "runid", "flags", "failover-state", "config-epoch", "num-other-sentinels", "last-hello-message"};
+    static const char *const names[FIELD_UNKNOWN] = {"ip",
+                                                     "port",
+                                                     "runid",
+                                                     "flags",
+                                                     "failover-state",
+                                                     "config-epoch",
+                                                     "num-other-sentinels",
+                                                     "down-after-milliseconds",
+                                                     "last-hello-message"};
 
     if (element->type != RLI_ELEMENT_TEXT) {
         fail(parser, RLI_MAP_MALFORMED);
@@ -229,6 +247,8 @@ static void read_field_value(struct rli_map_parser *parser, const struct rli_ele
         parser->down = text_contains(element, "s_down");
     else if (parser->item == FIELD_FAILOVER)
         parser->promoting = text_contains(element, "reconf") || text_contains(element, "update_config");
+    else if (parser->item == FIELD_DOWN_AFTER)
+        parser->down_after_ms = number;
     else if (parser->item == FIELD_EPOCH)
         parser->primary.epoch = (uint64_t)number;
     else if (parser->item == FIELD_OTHERS)

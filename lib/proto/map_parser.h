@@ -56,6 +56,7 @@ struct rli_map_parser {
     struct rli_map_source source;
     enum rli_map_command command;
     uint32_t other_sentinels; /* result of SENTINEL MASTER: how many others this Sentinel knows */
+    int64_t down_after_ms;    /* result of SENTINEL MASTER: its down-after-milliseconds; 0 or less if it gives none */
     bool promoting;           /* result of SENTINEL MASTER: the epoch is already the new primary's, but the address is not (T15) */
     /* This receives the result of SENTINEL SENTINELS. The caller empties it, and sets it after rli_map_parser_begin. */
     struct rli_sentinel_list *list;

@@ -549,9 +549,12 @@ bool rli_sources_survey(struct rli_sources *sources, rli_instant since, struct r
                                .answered = counted.voters,
                                .unserved = RLI_SLOTS - counted.served,
                                .disagree = !counted.unanimous};
-    for (const struct rli_source *source = sources->first; source; source = source->next)
-        if (source->answered_in == sources->poll && source->parser.other_sentinels >= ret->sentinels)
-            ret->sentinels = source->parser.other_sentinels + 1;
+    for (const struct rli_source *source = sources->first; source; source = source->next) {
+        if (source->answered_in != sources->poll)
+            continue;
+        ret->sentinels = (uint32_t)rli_max(ret->sentinels, source->parser.other_sentinels + 1);
+        ret->down_after_ms = rli_max(ret->down_after_ms, source->parser.down_after_ms);
+    }
     if (to_discover(sources)) /* They also know those that have been replaced. */
         ret->sentinels = rli_census_take(sources->first, sources->poll, sources->started).ids;
     return !sources->running && !awaits_answer(sources);

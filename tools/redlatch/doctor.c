@@ -87,6 +87,7 @@ static void measure(rl_client *client, rl_report *report, int64_t samples, int64
     int64_t(*us)[RL_MAX_NODES] = calloc((size_t)samples, sizeof *us), slowest = 0,
     *sorted = calloc((size_t)samples, sizeof *sorted);
     char text[TEXT], advice[TEXT], server[TEXT] = "";
+    int trips = 3; /* of a new client; discovery takes two more */
 
     for (int64_t i = 0; us && sorted && i < samples; i++) {
         int ignored = rl_inspect(client, PIN, strlen(PIN), report);
@@ -104,14 +105,15 @@ static void measure(rl_client *client, rl_report *report, int64_t samples, int64
         if (sorted[samples * 99 / 100] >= slowest && rl_report_node(report, k, &node) == RL_OK) {
             slowest = sorted[samples * 99 / 100];
             snprintf(server, sizeof server, "%s", node.node);
+            trips = *node.server ? 5 : 3;
         }
     }
     free(us);
     free(sorted);
     double p99 = (double)slowest / 1000;
     snprintf(text, sizeof text, "p99 latency is %.1f ms (slowest server)", p99);
-    snprintf(advice, sizeof advice, "use a node timeout of at least %.0f ms and a ttl of at least %.0f ms",
-             4 * p99 > 50 ? 4 * p99 : 50, 20 * p99 > 10 ? 20 * p99 : 10);
+    snprintf(advice, sizeof advice, "use a node timeout of at least %.0f ms and a ttl (and max_ttl_ms) of at least %.0f ms",
+             (trips + 1) * p99 > 50 ? (trips + 1) * p99 : 50, 20 * p99 > 10 ? 20 * p99 : 10);
     add(3 * p99 > (double)node_timeout_ms ? RL_SEVERITY_WARNING : RL_SEVERITY_NOTE, server, text, advice);
 }
 

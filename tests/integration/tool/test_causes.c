@@ -7,6 +7,7 @@
 #include "../real/resolver.h"
 #include "../tls/certs.h"
 #include "deployment.h"
+#include "hostile.h"
 #include "net.h"
 
 #include "redlatch.h"
@@ -407,11 +408,58 @@ static void a_leader_that_must_stop_says_why(void **state)
     rl_client_free(client);
 }
 
+/* The numbers are those of the table in docs/configuration.md. */
+static void doctor_computes_the_ttl_for_a_failover(void **state)
+{
+    static const char *const defaults[] = {"--cluster-require-full-coverage", "yes", NULL};
+    ts_deployment *cluster = ts_cluster_start(&(ts_deployment_options){.detection_ms = 15000, .args = defaults});
+    ts_deployment *service = ts_sentinel_start(&(ts_deployment_options){.detection_ms = 30000});
+
+    (void)state;
+    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--urls", service->url, NULL});
+    contains(output, "down-after-milliseconds is 30000: a failover can stop renewal for 34 s");
+    contains(output, "51 s for locks, 63 s for run, 102 s for leaders; set max_ttl_ms");
+    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--json", "--urls", cluster->url, NULL});
+    contains(output, "cluster-node-timeout is 15000: a failover can stop renewal for 27 s");
+    contains(output, "40 s for locks, 51 s for run, 80 s for leaders; set max_ttl_ms");
+    contains(output, "cluster-require-full-coverage is yes");
+    for (int i = 0; i < cluster->count; i++)
+        ts_command(cluster->members[i].server, "CONFIG SET cluster-require-full-coverage no");
+    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--urls", cluster->url, NULL});
+    ts_check(!strstr(output, "full-coverage"), "%s", output);
+}
+
+/* Some managed services make up their INFO in a proxy. */
+static void a_cluster_without_replication_ids_is_named(void **state)
+{
+    static const ts_step serve[] = {TS_SERVE(-1), TS_END};
+    ts_hostile *node = ts_hostile_start(serve);
+    char slots[128], url[64];
+
+    (void)state;
+    snprintf(slots, sizeof slots, "*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n$-1\r\n:%d\r\n$1\r\na\r\n", ts_hostile_port(node));
+    snprintf(url, sizeof url, "redis+cluster://127.0.0.1:%d", ts_hostile_port(node));
+    ts_hostile_answer(node, "CLUSTER SLOTS", slots);
+    ts_hostile_answer(node, "CLUSTER MYID", "$1\r\na\r\n");
+    ts_hostile_answer(node, "INFO", "$10\r\nrun_id:abc\r\n");
+    ts_hostile_answer(node, "TIME", "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n");
+    output_of((const char *[]){TOOL, "run", "-n", "-t", "600s", "--node-timeout=10s", "--urls", url, "job", "--", "true", NULL});
+    contains(output, "no replication id");
+    contains(output, "use redis://");
+    ts_check(!strstr(output, "NOPERM"), "%s", output);
+    ts_hostile_stop(node);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        ts_test(mistakes_with_a_plain_url), ts_test(mistakes_with_a_sentinel_url),     ts_test(mistakes_with_a_cluster_url),
-        ts_test(a_lost_lock_says_why),      ts_test(a_leader_that_must_stop_says_why),
+        ts_test(mistakes_with_a_plain_url),
+        ts_test(mistakes_with_a_sentinel_url),
+        ts_test(mistakes_with_a_cluster_url),
+        ts_test(a_lost_lock_says_why),
+        ts_test(doctor_computes_the_ttl_for_a_failover),
+        ts_test(a_cluster_without_replication_ids_is_named),
+        ts_test(a_leader_that_must_stop_says_why),
     };
 
     whole_table = argc > 1 && strcmp(argv[1], "--all") == 0;

@@ -156,6 +156,15 @@ static const struct {
       {RLI_FACT_TAGGED_PREFIX, 1}},
      ""},
     {{{RLI_FACT_URL_KIND, RLI_URL_STANDALONE}, {RLI_FACT_AUTO, 1}, {RLI_FACT_TAGGED_PREFIX, 1}}, ""},
+    {{{RLI_FACT_URL_KIND, RLI_URL_SENTINEL}, {RLI_FACT_DETECTION, 30000}}, "35/1"},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_DETECTION, INT64_MAX}}, "35/1"},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_CONFIG, 0}}, "35/1 21/1"},
+    {{{RLI_FACT_URL_KIND, RLI_URL_STANDALONE}, {RLI_FACT_DETECTION, 15000}}, ""},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_SOURCES, 3}, {RLI_FACT_ANSWERED, 3}, {RLI_FACT_FULL_COVERAGE, 'y'}}, "36/1"},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_SOURCES, 3}, {RLI_FACT_ANSWERED, 3}, {RLI_FACT_FULL_COVERAGE, 'n'}}, ""},
+    {{{RLI_FACT_URL_KIND, RLI_URL_SENTINEL}, {RLI_FACT_ROUND_TRIP, 83400}}, "23/2"},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_ROUND_TRIP, 50000}}, "23/1"},
+    {{{RLI_FACT_URL_KIND, RLI_URL_CLUSTER}, {RLI_FACT_ROUND_TRIP, 41600}}, ""},
     {{{RLI_FACT_CLOCK, 1001}}, "10/2"},
     {{{RLI_FACT_GAINED, 53}}, "11/2"},
     {{{RLI_FACT_COPY, 1}}, "12/3"},
@@ -180,7 +189,7 @@ static const struct {
 
 static void each_finding_and_its_limit(void **state)
 {
-    bool seen[64] = {false};
+    bool seen[128] = {false};
     char found[64];
     (void)state;
     struct rli_facts facts = fine();
