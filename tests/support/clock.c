@@ -29,8 +29,8 @@ int clock_gettime(clockid_t clock, struct timespec *ret)
 
     if (rc != 0 || !ahead || (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE))
         return rc;
-    us = *ahead + ret->tv_nsec / 1000;
-    ret->tv_sec += us / 1000000;
+    us = *ahead + (int64_t)ret->tv_sec * 1000000 + ret->tv_nsec / 1000;
+    ret->tv_sec = us / 1000000;
     ret->tv_nsec = us % 1000000 * 1000 + ret->tv_nsec % 1000;
     return 0;
 }

@@ -53,7 +53,7 @@ void ts_server_await(ts_server *server);
 void ts_server_pause(ts_server *server);  /* SIGSTOP; returns when all of it stands still */
 void ts_server_resume(ts_server *server); /* SIGCONT; no effect on a running one */
 
-/* Puts the clock of a server with own_clock forward; it stays so over restarts. */
+/* Puts the clock of a server with own_clock forward, or back if ms is negative; it stays so over restarts. */
 void ts_server_step(ts_server *server, int64_t ms);
 
 int ts_server_port(const ts_server *server);         /* 0 with a unix socket */

@@ -31,7 +31,7 @@ for i = 1, count do
   local answer = try('SET', keys[i], args[3 * i - 2], 'NX', 'PX', args[3 * i - 1])
   if answer and answer.ok then
     local old = try('SET', keys[count + i], digits, 'PX', args[3 * i], 'GET')
-    if not old or #old == 16 and old < digits and string.find(old, '^%d+$') then
+    if not old or #old == #digits and old < digits and string.find(old, '^%d+$') then
       answer = now
     elseif answers then
       answer = select(2, pcall(grant_again, i, old))

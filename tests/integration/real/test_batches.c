@@ -213,6 +213,29 @@ static void each_grant_obeys_its_counter(void **state)
     rl_async_free(async);
 }
 
+/* A machine that loses its clock starts in 1970 or 2000, when the time in microseconds had fewer digits. */
+static void a_clock_with_fewer_digits_lowers_no_token(void **state)
+{
+    static const int64_t year_2000_ms = 946684800000;
+    ts_server *server = ts_server_start_with(&(ts_server_options){.own_clock = true});
+
+    (void)state;
+    begin(server, ts_server_url(server), "a", false);
+    acquire(FEW);
+    int64_t last = rl_lock_fence(calls[0].lock);
+
+    release(FEW);
+    ts_server_step(server, year_2000_ms - last / 1000);
+    for (int count = 1; count <= FEW; count += FEW - 1) {
+        acquire(count);
+        ts_check(calls[0].status == RL_E_NO_QUORUM && strstr(calls[0].text, "ahead of the clock"), "token %lld after %lld",
+                 (long long)rl_lock_fence(calls[0].lock), (long long)last);
+        ts_equal(strtoll(ts_command(server, "GET %s", calls[0].counter), NULL, 10), last);
+    }
+    rl_async_free(async);
+    ts_server_stop(server);
+}
+
 static void a_refused_batch_is_sent_singly(void **state)
 {
     char url[96];
@@ -300,10 +323,15 @@ static void no_batch_crosses_a_slot(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(many_locks_take_few_calls),      REAL_TEST(each_release_has_its_own_result),
-        REAL_TEST(one_exception_is_noticed),       REAL_TEST(each_grant_obeys_its_counter),
-        REAL_TEST(a_refused_batch_is_sent_singly), REAL_TEST(a_reply_of_another_shape_grants_nothing),
-        REAL_TEST(no_batch_goes_to_a_proxy),       REAL_TEST(no_batch_crosses_a_slot),
+        REAL_TEST(many_locks_take_few_calls),
+        REAL_TEST(each_release_has_its_own_result),
+        REAL_TEST(one_exception_is_noticed),
+        REAL_TEST(each_grant_obeys_its_counter),
+        REAL_TEST(a_refused_batch_is_sent_singly),
+        REAL_TEST(a_reply_of_another_shape_grants_nothing),
+        REAL_TEST(no_batch_goes_to_a_proxy),
+        REAL_TEST(no_batch_crosses_a_slot),
+        REAL_TEST(a_clock_with_fewer_digits_lowers_no_token),
     };
     return REAL_RUN("batches", tests);
 }

@@ -1,3 +1,4 @@
+-- SPDX-License-Identifier: MIT
 -- A holder list of readers alone is sorted by its ends, and says so with a first line that has already ended, the mark:
 -- "0 r 0<number of holders>". A script that does not know the mark drops it with its next write (HL5).
 
