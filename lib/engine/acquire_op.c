@@ -82,15 +82,21 @@ RLI_COLD static void leave_line(struct rli_op *op, int status, rli_instant now)
     crowds->calling = false;
 }
 
-/* Returns the servers that were sent this cleanup and have not answered it. */
-static uint32_t awaits_release(const struct rli_round *round)
+/* Returns the servers that were sent this cleanup and have not answered it, if its deadline is later than `after`. */
+static uint32_t awaits_release(const struct rli_round *round, rli_instant after)
 {
     uint32_t nodes = 0;
 
     for (uint32_t i = 0; round && i < round->rounds->env->terms.nodes; i++)
-        if (round->open & rli_bit(i) && round->requests[i].state == RLI_REQUEST_OWED)
+        if (round->open & rli_bit(i) && round->requests[i].state == RLI_REQUEST_OWED && round->requests[i].deadline > after)
             nodes |= rli_bit(i);
     return nodes;
+}
+
+RLI_COLD static void skip_servers(struct rli_op *op, struct rli_actions *a, rli_instant now)
+{
+    a->skip = awaits_release(op->cleaning, RLI_GONE) | awaits_release(op->overdue, RLI_GONE);
+    op->machine.acquire.admission.skipped = awaits_release(op->cleaning, now) | awaits_release(op->overdue, now);
 }
 
 RLI_COLD static void note_overload(struct rli_op *op)
@@ -115,7 +121,7 @@ RLI_COLD static uint32_t release_attempt(struct rli_op *op, uint32_t mask, bool 
     mask &= op->lock->touched | op->machine.acquire.attempt.ballot.other;
     rli_op_leave_round(op, &op->round, true);
     rli_op_leave_round(op, &op->fencing, true);
-    if (awaits_release(op->cleaning)) {
+    if (awaits_release(op->cleaning, RLI_GONE)) {
         rli_op_leave_round(op, &op->overdue, false);
         op->overdue = op->cleaning;
         op->cleaning = NULL;
@@ -163,8 +169,8 @@ static void prepare_request(struct rli_op *op, struct rli_actions *a, rli_instan
         rli_queue_leave(op, now);
     if (a->overloaded)
         note_overload(op);
-    if (op->cleaning || op->overdue)
-        a->skip = rli_kind_is(a->kind, RLI_ENQUEUES) ? 0 : awaits_release(op->cleaning) | awaits_release(op->overdue);
+    if ((op->cleaning || op->overdue) && a->send && !rli_kind_is(a->kind, RLI_ENQUEUES))
+        skip_servers(op, a, now);
     if (a->clean)
         a->clean = release_attempt(op, a->clean, a->keep, now);
     if ((a->fresh_token && !draw_token(op)) || (a->backs_up && !rli_backlog_add(op, a->urgent, now))) {

@@ -139,6 +139,35 @@ static void a_retry_skips_a_server_that_owes_a_release(void **state)
     end();
 }
 
+/* One server is down, one refuses at once, and the third is far away, or has `stopped`. */
+static int wait_with_a_distant_server(bool fail_fast, bool stopped)
+{
+    begin_connected(3);
+    rl_lock *holder = hold("a", TTL);
+
+    net.servers[0].refuses = true;
+    cut(0);
+    net.servers[2].mute = true;
+    struct rli_op *op = start_acquire("a", TTL, stopped ? 2000 : 100);
+
+    op->machine.acquire.fail_fast = fail_fast;
+    pass(stopped ? 1000 * MS : 150 * MS);
+    assert_true(op->attempts > 1);
+    int status = take(op, NULL);
+
+    drop(holder);
+    end();
+    return status;
+}
+
+static void a_skipped_server_makes_no_outage(void **state)
+{
+    (void)state;
+    assert_int_equal(wait_with_a_distant_server(false, false), RL_BUSY);
+    assert_int_equal(wait_with_a_distant_server(true, false), RL_BUSY);
+    assert_int_equal(wait_with_a_distant_server(true, true), RL_E_NO_QUORUM);
+}
+
 static void pending_acquisitions_are_limited(void **state)
 {
     rl_request request = {.size = sizeof request, .name = "b", .name_len = 1, .ttl_ms = TTL};
@@ -164,7 +193,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(validity_counts_from_the_sending),           cmocka_unit_test(a_request_without_time_is_not_sent),
         cmocka_unit_test(a_silent_server_ends_the_backlog),           cmocka_unit_test(a_slow_minority_is_left_out),
-        cmocka_unit_test(a_retry_skips_a_server_that_owes_a_release), cmocka_unit_test(pending_acquisitions_are_limited),
+        cmocka_unit_test(a_retry_skips_a_server_that_owes_a_release), cmocka_unit_test(a_skipped_server_makes_no_outage),
+        cmocka_unit_test(pending_acquisitions_are_limited),
     };
     return cmocka_run_group_tests_name("backlog", tests, NULL, NULL);
 }
