@@ -42,6 +42,29 @@ static void check_majority(const struct rli_slot_map *const *answers, uint32_t c
     rli_slot_map_free(&map);
 }
 
+/* Reads the bytes as the replies to a Sentinel's queries. */
+static void check_queries(const uint8_t *data, size_t size)
+{
+    for (enum rli_map_command command = RLI_SENTINEL_ADDRESS; command <= RLI_SENTINEL_SENTINELS; command++) {
+        struct rli_codec *codec = rli_codec_new();
+        struct rli_sentinel_list list = {0};
+        struct rli_slot_map map = {0};
+        struct rli_map_parser parser;
+        struct rli_reply reply;
+
+        MUST(codec);
+        rli_map_parser_begin(&parser, command, (struct rli_map_source){"h", 1, 0}, &map);
+        parser.list = command == RLI_SENTINEL_SENTINELS ? &list : NULL;
+        if (rli_codec_feed(codec, (const char *)data, size) && rli_codec_next_map(codec, &parser, &reply) == RLI_NEXT_REPLY)
+            MUST(rli_map_parser_end(&parser, &reply) == RLI_MAP_OK || !map.range_count);
+        MUST(list.count <= RLI_MAX_KNOWN_SENTINELS && map.primary_count <= 1);
+        for (uint32_t i = 0; i < list.count; i++)
+            MUST(list.known[i].server.port && list.known[i].server.id[0] && !strchr(list.known[i].server.host, '/'));
+        rli_slot_map_free(&map);
+        rli_codec_free(codec);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (!size)
@@ -57,6 +80,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint32_t count = 0;
 
     MUST(codec);
+    check_queries(data + 1, size - 1);
     rli_codec_speak_resp3(codec);
     rli_map_parser_begin(&parser, command, (struct rli_map_source){"h", 1, 0}, maps);
     for (size_t at = 1; at < size && next == RLI_NEXT_NONE; at += step) {

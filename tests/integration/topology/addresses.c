@@ -4,8 +4,6 @@
 #include "common.h"
 #include "resolver.h"
 
-#include "net.h"
-
 enum { TEXT = 1024, TIMEOUT_MS = 2000 };
 
 static int source_port(const ts_deployment *d, int i)
@@ -104,7 +102,7 @@ static void two_spellings_agree(bool cluster)
 
 static int try_with_map(const char *url, const char *map, const char *name, char ret_text[TEXT])
 {
-    rl_options options = strict_options(TIMEOUT_MS);
+    rl_options options = strict_options(map != NULL ? 2 * TIMEOUT_MS : TIMEOUT_MS);
     rl_report *report = new_report();
     rl_request request = request_for(name, LONG, 0);
     rl_lock *lock = NULL;

@@ -220,7 +220,7 @@ static bool live_with_failure(const char *url, bool event, int fail_at, bool kee
 
 static void sweep_allocations(bool cluster, bool event)
 {
-    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = event && !cluster});
     vouch_for(d->url, NULL);
     heap_watch_libevent();
     live_with_failure(d->url, event, 0, false); /* libevent keeps some memory for good */

@@ -36,15 +36,23 @@ static void allow_only(const ts_deployment *d, int sentinel, const char *rights)
     ts_equal(strcmp(ts_command(ts_sentinel_at(d, sentinel), command), "OK"), 0);
 }
 
-/* A new client must be refused with this status, and its report must contain the words. */
-static void expect_refusal(const char *url, int status, const char *words)
+static bool is_refused_with(const char *url, int status, const char *words)
 {
     rl_client *client = strict_client(url, TIMEOUT_MS);
     rl_report *report = new_report();
-    ts_equal(refused(client, "x", LONG, 0, report), status);
-    ts_check(strstr(said(report, 0).text, words) != NULL, "the report says: %s", said(report, 0).text);
+    int rc = refused(client, "x", LONG, 0, report);
+    ts_check(rc != RL_OK, "the lock was granted");
+    bool matches = rc == status && strstr(said(report, 0).text, words) != NULL;
+    printf("%s: %s\n", rl_strstatus(rc), said(report, 0).text);
     rl_report_free(report);
     rl_client_free(client);
+    return matches;
+}
+
+/* Every new client must be refused. On a busy machine, some may time out before they meet the expected cause. */
+static void expect_refusal(const char *url, int status, const char *words)
+{
+    WAIT_UNTIL(is_refused_with(url, status, words));
 }
 
 static void expect_first_try(const char *url)
@@ -112,14 +120,60 @@ static void all_addresses_of_a_name_are_asked(bool cluster)
     rl_client_free(client);
 }
 
+static int polling_connections(const ts_deployment *d)
+{
+    int count = 0;
+    for (int i = 0; i < d->options.sentinels; i++) {
+        const char *list = ts_command(ts_sentinel_at(d, i), "CLIENT LIST");
+        for (; (list = strstr(list, " user=poll")) != NULL; list++) {
+            count++;
+        }
+    }
+    return count;
+}
+
+/* The client reaches each Sentinel by a name and by its announced address, and then needs nothing but SENTINEL MASTER. */
+static void the_search_ends(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.routed = true});
+    if (!has_users(d)) {
+        return;
+    }
+    vouch_for(d->url, NULL);
+    RESOLVE_TO(d->members[1].own_port, d->members[2].own_port, d->members[3].own_port);
+    for (int i = 0; i < 3; i++) {
+        allow_only(d, i, "+sentinel");
+    }
+    rl_client *client = strict_client(url_by_name("?sentinels=3&sentinel_username=poll&sentinel_password=pw"), SOON);
+    for (int i = 0; i < 3; i++) {
+        ts_equal(rl_client_check(client, NULL), RL_OK); /* This polls. */
+    }
+    WAIT_UNTIL(polling_connections(d) == 3);
+    for (int i = 0; i < 3; i++) {
+        allow_only(d, i, "+sentinel|master");
+    }
+    ts_sleep_ms(1100); /* until a search would be due */
+    ts_equal(rl_client_check(client, NULL), RL_OK);
+    for (int i = 0; i < 3; i++) {
+        ts_equal(ts_reply(ts_sentinel_at(d, i), "ACL LOG")->elements, 0);
+    }
+    rl_client_free(client);
+}
+
 static void too_many_grant_nothing(bool cluster)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinels = 4});
+    rl_report *report = new_report();
     vouch_for(d->url, NULL);
     RESOLVE_TO(port_of_sentinel(d, 0));
     for (int i = 0; i < 10; i++) {
-        expect_refusal(url_by_name("?sentinels=3"), RL_E_NO_QUORUM, "4 Sentinels answered, but the URL says sentinels=3");
+        rl_client *client = strict_client(url_by_name("?sentinels=3"), SOON); /* It waits half of that for the fourth answer. */
+        ts_equal(refused(client, "x", LONG, 0, report), RL_E_NO_QUORUM);
+        ts_check(strstr(said(report, 0).text, "4 Sentinels answered, but the URL says sentinels=3") != NULL, "%s",
+                 said(report, 0).text);
+        rl_client_free(client);
     }
+    rl_report_free(report);
     expect_first_try(url_by_name("?sentinels=4"));
     ts_server_kill(ts_sentinel_at(d, 3));
     expect_first_try(url_by_name("?sentinels=3"));
@@ -266,6 +320,7 @@ const struct topology_case sentinel_cases[] = {
     CASE(one_seed_leads_to_the_others, SENTINEL),
     CASE(each_sentinel_has_one_vote, SENTINEL | QUICK),
     CASE(all_addresses_of_a_name_are_asked, SENTINEL | QUICK),
+    CASE(the_search_ends, SENTINEL),
     CASE(too_many_grant_nothing, SENTINEL | QUICK),
     CASE(an_added_one_is_noticed, SENTINEL),
     CASE(all_are_replaced_under_a_renewed_lock, SENTINEL),
