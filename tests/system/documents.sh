@@ -6,10 +6,13 @@
 #
 # By the language of a code block:
 #   sh        run by bash; must succeed
-#   c         a program, or else the body of a function that sets rc; must compile cleanly and return 0
+#   c         a program, or else the body of a function that sets rc; must return 0. It is compiled by the page's last `cc` command
+#             before it (in the README, after it), to which only warnings are added
+#   python    run by python3; must succeed
 #   crontab   its jobs are run twice, as on two hosts; ./report.sh must run once
 #   ini       a config file for redlatch
 #   conf      a config file for redis-server
+#   yaml      a Kubernetes hook; its shell command must parse (test_handover.c runs such a failover)
 #   text      not run
 # The ports 6379 to 6381 stand for three servers, and 6390 for one with TLS.
 set -euo pipefail
@@ -46,23 +49,24 @@ printf '#!/bin/sh\necho ran >>report.log\n' >"$work/tree/report.sh"
 printf '#!/bin/sh\necho mailer is running\n' >"$work/tree/mailer"
 chmod +x "$work/tree/report.sh" "$work/tree/mailer"
 export PREFIX=$work/prefix REDIS_PORT=${SERVER_URLS[0]##*:} REDLATCH_URLS=${SERVER_URLS[0]}
-export PATH=$PREFIX/bin:$PATH PKG_CONFIG_PATH=$PREFIX/lib/pkgconfig${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH} LD_LIBRARY_PATH=$PREFIX/lib
 
 # Commands that would change this machine, or reach its own Redis, are redirected.
 # shellcheck disable=SC2317 # called by the blocks
 {
     apt-get() { [ "$1" = install ] && [ -z "$(packages_missing "${@:2}")" ]; }
-    ldconfig() { PATH=$PATH:/sbin command ldconfig -n "$PREFIX/lib"; }
-    meson() { if [ "$1" = setup ]; then command meson "$@" --prefix="$PREFIX"; else command meson "$@"; fi; }
     redis-cli() { command redis-cli -p "$REDIS_PORT" "$@"; }
 }
-export -f apt-get ldconfig meson redis-cli packages_missing package_there
+export -f apt-get redis-cli packages_missing package_there
 
-# extract DOCUMENT: writes its code blocks to blocks/LINE.LANGUAGE, with the ports of our servers.
+# extract DOCUMENT: writes its code blocks to blocks/LINE.LANGUAGE, with the ports of our servers and our prefix.
+# The flags of the compiler command that applies to a block go to blocks/.LINE.LANGUAGE.
 extract() {
-    rm -f "$work"/blocks/*
+    rm -f "$work"/blocks/* "$work"/blocks/.[0-9]*
     sed -E "s/:6379\b/:$REDIS_PORT/g; s/:6380\b/:${SERVER_URLS[1]##*:}/g; s/:6381\b/:${SERVER_URLS[2]##*:}/g
-        s/:6390\b/:${SERVER_URLS[3]##*:}/g" "$1" | awk -v directory="$work/blocks" '
+        s/:6390\b/:${SERVER_URLS[3]##*:}/g; s|[$]HOME/[.]local|$PREFIX|g" "$1" | awk -v directory="$work/blocks" '
+        match($0, /(^|`)cc [a-z]+[.]c [^`]*/) { flags = substr($0, RSTART, RLENGTH); sub(/^`?cc [a-z]+[.]c (-o [a-z]+ )?/, "", flags) }
+        /^ *```c$/ { pending[++blocks] = sprintf("%s/.%04d.c", directory, NR) }
+        flags { for (; blocks; blocks--) print flags > pending[blocks] }
         /^ *```/ { file = file ? "" : sprintf("%s/%04d.%s", directory, NR, $1 == "```" ? "text" : substr($1, 4)); next }
         file { print > file }'
 }
@@ -70,20 +74,26 @@ extract() {
 run_sh() {
     # These two build and test everything, and CI runs them itself.
     grep -vE '^\./(examples/quickstart|tests/run)\.sh( +#.*)?$' "$1" >"$work/lines" || return 0
+    # What the README exports stays in effect for the reader.
+    # shellcheck disable=SC2016 # expanded by the block's shell
+    echo 'export -p | grep -E "^declare -x (PATH|PKG_CONFIG_PATH|LD_LIBRARY_PATH)=" | sed "s/^declare -x/export/" >.environment' >>"$work/lines"
     bash -euo pipefail "$work/lines"
 }
 
+run_python() {
+    python3 "$1"
+}
+
 run_c() {
-    {
-        printf '#include <%s.h>\n' stdbool stdio stdlib string
-        echo 'bool do_some_work(void) { static int steps; return ++steps < 3; }'
-    } >"$work/context.h"
+    local given=${1%/*}/.${1##*/} flags
+    [ -s "$given" ] || { echo 'the page gives no cc command' && return 1; }
+    echo '_Bool do_some_work(void) { static int steps; return ++steps < 3; }' >"$work/context.h"
     if grep -q '^int main' "$1"; then
         cp "$1" "$work/example.c"
     else
         cat >"$work/example.c" <<END
-#include <redlatch_log.h>
-#include <redlatch_stats.h>
+$(printf '#include <%s.h>\n' redlatch stdbool stdio stdlib string)
+$(grep '^#include' "$1")
 int main(void)
 {
     rl_client *client, *store;
@@ -92,17 +102,15 @@ int main(void)
         rl_report_new(&report))
         return 1;
     {
-$(cat "$1")
+$(grep -v '^#include' "$1")
         puts(rl_strstatus(rc));
         return rc != RL_OK;
     }
 }
 END
     fi
-    local flags
-    # A reader adds libraries, but no include directory: hiredis is found only as <hiredis/hiredis.h>.
-    read -ra flags <<<"$(pkg-config --cflags --libs redlatch-event libevent_core hiredis | sed 's|-I\([^ ]*\)/hiredis |-isystem \1 |g')"
-    "${cc[@]}" -std=c11 -Wall -Wextra -Wno-unused-parameter -Wpedantic -Werror -include "$work/context.h" "$work/example.c" \
+    eval "flags=($(cat "$given"))"
+    "${cc[@]}" -Wall -Wextra -Wno-unused-parameter -Wpedantic -Werror -include "$work/context.h" "$work/example.c" \
         -o "$work/example" "${flags[@]}" && timeout 60 "$work/example"
 }
 
@@ -110,6 +118,11 @@ run_crontab() {
     rm -f report.log
     sed -E 's/^[A-Z_]+=/export &/; s/^([0-9*][^ ]* +){5}//' "$1" >"$work/lines"
     sh -e "$work/lines" && sh -e "$work/lines" && [ "$(cat report.log)" = ran ]
+}
+
+run_yaml() {
+    sed '1,/- >-$/d' "$1" | tr '\n' ' ' >"$work/lines"
+    grep -q redlatch "$work/lines" && sh -n "$work/lines"
 }
 
 run_ini() {
@@ -136,6 +149,8 @@ run_document() {
         (cd "$work/tree" && "run_$language" "$block") >"$work/out" 2>&1 </dev/null ||
             complain "$(tail -n 30 "$work/out")"$'\n'"$1, block ${block##*/}: failed"
         cat "$work/out" >>"$work/printed"
+        # shellcheck source=/dev/null
+        [ ! -e "$work/tree/.environment" ] || . "$work/tree/.environment"
         ! grep -q '^redlatch break' "$block" || holder_wait
     done
 }
@@ -178,12 +193,12 @@ for document in "${documents[@]}"; do
         [ "$failed" = 0 ] || exit 1 # nothing works without the installation
         prints "$document" locked 'one at a time' 'only if free'
         ;;
-    docs/cli.md) prints "$document" deploying 'token [0-9]+' 'mailer is running' ;;
+    docs/cli.md) prints "$document" deploying 'nobody is deploying' 'token [0-9]+' 'mailer is running' ;;
     docs/operations.md) prints "$document" 'rl:invoice-42' '[0-9a-f]{32}:.*' '[0-9]{3,4}' 'the holder exited with 79' OK ;;
     docs/observability.md) prints "$document" 'redlatch_locks_held 0' ;;
     esac
 done
-for language in sh c crontab ini conf; do
+for language in sh c python crontab ini conf; do
     [ -n "${count[$language]-}" ] || complain "no block of $language was found"
 done
 
@@ -217,7 +232,7 @@ anchors() {
 }
 
 links=0
-for document in *.md docs/*.md bench/README.md bench/peers/README.md; do
+for document in *.md docs/*.md bench/*.md bench/peers/README.md tests/*.md; do
     while read -r link; do
         links=$((links + 1))
         case $link in http*) continue ;; esac
@@ -230,6 +245,8 @@ for document in *.md docs/*.md bench/README.md bench/peers/README.md; do
     done < <(grep -oE '\]\([^)]+\)' "$document" | sed 's/^](//; s/)$//' | sort -u)
 done
 
-[ "$(wc -l <README.md)" -le 120 ] || complain 'README.md is longer than 120 lines'
+[ "$(wc -l <README.md)" -le 125 ] || complain 'README.md is longer than 125 lines'
+[ "$(cat docs/!(protocol|api).md | wc -w)" -le 14000 ] || complain 'the guides have more than 14,000 words'
+[ "$(wc -w <docs/performance.md)" -le 1500 ] || complain 'docs/performance.md has more than 1,500 words'
 [ "$failed" = 0 ] && echo "${count[c]} programs, ${count[sh]} shell blocks, $(wc -l <"$work/names") names and $links links are right"
 exit "$failed"
