@@ -331,7 +331,7 @@ static void a_lost_lock_says_why(void **state)
     for (const struct loss *loss = losses; loss < losses + COUNT(losses); loss++) {
         ts_server *ours = ts_server_start(NULL), *tools = ts_server_start(NULL);
         struct tool tool =
-            start("run", "-t", "4s", "--urls", ts_server_url(tools), "job", "--", "sh", "-c", "echo began; sleep 60");
+            start("run", "-t", "8s", "-g", "3s", "--urls", ts_server_url(tools), "job", "--", "sh", "-c", "echo began; sleep 60");
         char *_Atomic told = NULL;
         rl_request request;
         rl_client *client;
@@ -381,7 +381,8 @@ static void await_event(rl_election *election, int kind)
 static void a_leader_that_must_stop_says_why(void **state)
 {
     ts_deployment *d = ts_sentinel_start(&(ts_deployment_options){0});
-    struct tool tool = start("elect", "--once", "-t", "6s", "--urls", d->url, "tool", "--", "sh", "-c", "echo began; sleep 60");
+    struct tool tool =
+        start("elect", "--once", "-t", "10s", "-g", "3s", "--urls", d->url, "tool", "--", "sh", "-c", "echo began; sleep 60");
     rl_election_options options;
     rl_election *election;
     rl_client *client;
