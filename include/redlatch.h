@@ -324,9 +324,10 @@ RL_API void rl_request_init_sized(rl_request *request, size_t size);
  *             [?sentinel_username=u&sentinel_password=p&sentinel_tls=false]
  *         redis+cluster://[[user]:password@]hosts[/db]
  *     hosts is host[:port][,...]; the default port is 26379 for a Sentinel and 6379 in a cluster.
- *     List every Sentinel, or (since 0.4) give their number as ?sentinels=N; the hosts are then only seeds, as a cluster's are.
- *     user and password are for the data servers. Neither form works with
- *     options->proxy. On a cluster, a prefix or name may contain braces only if they form a hash tag.
+ *     List every Sentinel, or give their number as ?sentinels=N (at most 16); the hosts are then only seeds, as a cluster's are.
+ *     sentinel_tls is for Sentinels that differ from the data servers. These two, and a cluster's db (Valkey 9), are since 0.4.
+ *     user and password are for the data servers. Neither form works with options->proxy.
+ *     On a cluster, a prefix or name may contain braces only if they form a hash tag.
  *     Commas, semicolons, blanks or line breaks separate the URLs; quotes and a trailing separator are accepted. The list is shorter than
  *     RL_MAX_INPUT bytes, and a password has at most RL_MAX_PASSWORD.
  *     The query may set db, username, password, ssl=true, ssl_ca_certs, ssl_ca_path, ssl_certfile and ssl_keyfile. Only ssl_cert_reqs=none,
