@@ -216,12 +216,22 @@ RLI_COLD static void report_waiting(struct rli_op *op, rli_instant now)
     op->news.tell(op);
 }
 
+/* A queued waiter may wait for long, and need not keep the memory of what has been answered. */
+RLI_COLD static void drop_answered_rounds(struct rli_op *op)
+{
+    rli_op_leave_round(op, &op->round, false);
+    if (op->cleaning && !op->cleaning->open)
+        rli_op_leave_round(op, &op->cleaning, false);
+}
+
 RLI_HOT static void acquire_waits(struct rli_op *op, rli_instant now)
 {
     const struct rli_acquire *m = &op->machine.acquire;
 
     if (op->line.crowd && !op->line.before && m->waiter.state == RLI_WAITER_NO_ENTRY && m->state != RLI_ACQUIRE_BACKLOGGED)
         leave_line(op, m->verdict, now);
+    if (m->state == RLI_ACQUIRE_QUEUED)
+        drop_answered_rounds(op);
     if (op->news.tell)
         report_waiting(op, now);
 }
