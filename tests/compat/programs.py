@@ -97,8 +97,16 @@ def loader_finds_the_sonames(old, new):
         expect(soname in listed, f"ldconfig does not list {soname}")
 
 
+def allow_new_metrics(old):
+    """A release's test wants exactly the metrics that it documents. None of those may go, but a later version may add others."""
+    for script in old.source.glob("tests/**/metrics.sh"):
+        exact = r'^diff "\$work/told" ("\$work/\w+")'
+        script.write_text(re.sub(exact, r'! comm -13 "$work/told" \1 | grep .', script.read_text(), flags=re.MULTILINE))
+
+
 def binaries_run(old, new):
     """The release's own tests of its examples, with its binaries on the new libraries."""
+    allow_new_metrics(old)
     for path in ("tests/system/examples.sh", "tests/system/embedding.sh") if old.since("0.3") else ("tests/examples.sh",):
         script = old.source / path
         names = re.findall(r"[A-Z_]+", re.search(rf"^# usage: {script.name} (.*)", script.read_text(), re.MULTILINE)[1])

@@ -71,7 +71,7 @@ static void a_release_deletes_with_del(void **state)
     ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
     ts_equal(rl_acquire_all(client, names, NULL, 2, &request, NULL, &lock), RL_OK);
     ts_equal(rl_release(lock), RL_OK);
-    ts_equal(called_by_scripts(P1, conn, "\"DEL\""), 3);
+    ts_equal(called_by_scripts(P1, conn, "\"DEL\""), 2); /* One DEL takes both names. */
     rl_client_free(client);
 }
 

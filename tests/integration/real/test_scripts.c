@@ -467,7 +467,7 @@ static void a_lock_is_given_with_a_proof(void **state)
         } else {
             ts_equal(sscanf(heard, "yours 7 " THEIRS "\n%10lld%*6[0-9] %15s", &seconds, canary), i ? 1 : 2);
             assert_string_equal(strrchr(heard, ' '), i ? " " : " x:y:1");
-            ts_between(seconds, time(NULL) - 20, time(NULL));
+            ts_between(seconds, time(NULL) - 20, time(NULL) + 1); /* time() lags by up to a clock tick. */
         }
         assert_true(ts_holds(P1, KEY, THEIRS));
         ts_command(P1, "DEL " KEY " " QUEUE " redlatch-trust");
