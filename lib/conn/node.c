@@ -534,6 +534,11 @@ bool rli_node_is_congested(const struct rli_node *node, rli_instant now)
            (oldest && rli_until(now, oldest->sent) > rli_flow_target(flow, &node->env->terms));
 }
 
+bool rli_node_is_stalled(const struct rli_node *node, rli_instant now)
+{
+    return node->state != RLI_NODE_READY || rli_until(silent_at(node), now) < node->env->terms.node_timeout / 4 * 3;
+}
+
 bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now)
 {
     return rli_node_load(node) >= 2 * RLI_MIN_WINDOW && rli_node_load(node) >= 2 * rli_flow_window(&node->conn.flow, now);

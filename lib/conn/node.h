@@ -39,6 +39,8 @@ static inline uint32_t rli_node_load(const struct rli_node *node)
 
 /* Should a further such request wait? That is so if the window is full, or if the oldest request of any kind has waited too long. */
 bool rli_node_is_congested(const struct rli_node *node, rli_instant now);
+/* Is the node still connecting, or has it been silent for a quarter of the node timeout? */
+bool rli_node_is_stalled(const struct rli_node *node, rli_instant now);
 /* Is the node so far behind that it is left out of attempts that a quorum of others has room for? */
 bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now);
 

@@ -2,8 +2,8 @@
 /* backlog.c - orders the acquisitions that wait for room on a connection, and resumes them.
  *
  * The entries for one name stand in a line (crowd.h). Only the first of each line is in a queue, so the next one joins that queue at
- * its end, behind the other names. There is one queue, or one for each shard of the first cluster among the URLs. A queue is freed
- * with its last entry. */
+ * its end, behind the other names. There is one queue, or one for each shard of the first cluster among the URLs. Entries that
+ * wait for a stalled minority move to a second queue beside it. A queue is freed with its last entry. */
 #include "engine/backlog.h"
 
 #include "engine/step.h"
@@ -18,6 +18,7 @@ struct rli_backlog_entry {
 struct rli_backlog_queue {
     struct rli_backlog_queue *next;
     const struct rli_node *node;
+    bool is_stalled; /* Its entries wait for a server that the others can do without. */
     struct rli_backlog_entry *first, **last;
 };
 
@@ -31,12 +32,12 @@ static const struct rli_node *node_of(const struct rli_op *op)
     return NULL;
 }
 
-RLI_COLD static struct rli_backlog_queue *find_queue(const struct rli_op *op)
+RLI_COLD static struct rli_backlog_queue *find_queue(const struct rli_op *op, bool is_stalled)
 {
     const struct rli_node *node = node_of(op);
     struct rli_backlog_queue *queue = op->engine->backlog.queues;
 
-    while (queue && queue->node != node)
+    while (queue && (queue->node != node || queue->is_stalled != is_stalled))
         queue = queue->next;
     return queue;
 }
@@ -55,7 +56,7 @@ RLI_COLD static void describe_connections(const struct rli_op *op, struct rli_in
 
 void rli_backlog_describe(const struct rli_op *op, struct rli_input *in, rli_instant now)
 {
-    const struct rli_backlog_queue *queue = op->engine->backlog.count ? find_queue(op) : NULL;
+    const struct rli_backlog_queue *queue = op->engine->backlog.count ? find_queue(op, false) : NULL;
 
     in->backlog = queue && queue->first && in->event != RLI_RESUME;
     for (uint32_t i = 0; i < op->engine->env->terms.nodes; i++) {
@@ -71,6 +72,7 @@ void rli_backlog_describe(const struct rli_op *op, struct rli_input *in, rli_ins
 static void enqueue(struct rli_backlog_queue *queue, struct rli_backlog_entry *entry)
 {
     entry->queue = queue;
+    entry->next = NULL;
     entry->link = queue->last;
     *queue->last = entry;
     queue->last = &entry->next;
@@ -85,14 +87,17 @@ static void dequeue(struct rli_backlog_entry *entry)
         entry->queue->last = entry->link;
 }
 
-static struct rli_backlog_queue *new_queue(const struct rli_op *op)
+/* The entries that were moved aside are the oldest, so their queues are served first. */
+static struct rli_backlog_queue *new_queue(const struct rli_op *op, bool is_stalled)
 {
-    struct rli_backlog_queue *queue = rli_calloc(sizeof *queue);
+    struct rli_backlog_queue *queue = rli_calloc(sizeof *queue), **link = &op->engine->backlog.queues;
 
     if (!queue)
         return NULL;
-    *queue = (struct rli_backlog_queue){.next = op->engine->backlog.queues, .node = node_of(op), .last = &queue->first};
-    op->engine->backlog.queues = queue;
+    while (*link && (*link)->is_stalled)
+        link = &(*link)->next;
+    *queue = (struct rli_backlog_queue){.next = *link, .node = node_of(op), .is_stalled = is_stalled, .last = &queue->first};
+    *link = queue;
     return queue;
 }
 
@@ -140,6 +145,33 @@ static bool may_resume(const struct rli_op *op, rli_instant now)
     return !op->cls->is_blocked(op, &in);
 }
 
+/* A request for a queue entry goes to one server. If that hangs while a quorum has room, the attempts behind it could succeed. */
+static bool waits_for_stalled_minority(const struct rli_op *op, rli_instant now)
+{
+    const struct rli_terms *terms = &op->engine->env->terms;
+    struct rli_input in = {.event = RLI_RESUME};
+    bool is_stalled = false;
+
+    describe_connections(op, &in, now);
+    for (uint32_t i = 0; i < terms->nodes; i++)
+        is_stalled |= in.congested & rli_bit(i) && rli_node_is_stalled(rli_route(&op->engine->voters[i], op->lock), now);
+    return is_stalled && rli_count(rli_all(terms) & ~in.congested & ~in.unusable) >= terms->quorum;
+}
+
+/* Returns false if the entry, which is blocked, stays ahead of the others. */
+RLI_COLD static bool move_aside(struct rli_backlog_entry *entry, rli_instant now)
+{
+    if (entry->queue->is_stalled || !waits_for_stalled_minority(entry->op, now))
+        return false;
+    struct rli_backlog_queue *queue = find_queue(entry->op, true);
+
+    if (!queue && !(queue = new_queue(entry->op, true)))
+        return false;
+    dequeue(entry);
+    enqueue(queue, entry);
+    return true;
+}
+
 static struct rli_engine *engine_of(const struct rli_task *task)
 {
     return (struct rli_engine *)(void *)((char *)task - offsetof(struct rli_engine, backlog.task));
@@ -165,10 +197,14 @@ static void serve(struct rli_task *task, rli_instant now)
 
     backlog->serving = true;
     for (struct rli_backlog_queue *queue = backlog->queues; queue; queue = queue->next) {
-        while (queue->first && may_resume(queue->first->op, now)) {
+        while (queue->first) {
             struct rli_op *op = queue->first->op;
-            rli_backlog_remove(op);
-            rli_op_step(op, &(struct rli_input){.event = RLI_RESUME}, now);
+            if (may_resume(op, now)) {
+                rli_backlog_remove(op);
+                rli_op_step(op, &(struct rli_input){.event = RLI_RESUME}, now);
+            } else if (!move_aside(queue->first, now)) {
+                break;
+            }
         }
     }
     backlog->serving = false;
@@ -196,10 +232,10 @@ bool rli_backlog_add(struct rli_op *op, bool urgent, rli_instant now)
         return true;
     if (op->backlog_entry)
         rli_backlog_remove(op);
-    struct rli_backlog_queue *queue = find_queue(op);
+    struct rli_backlog_queue *queue = find_queue(op, false);
     struct rli_backlog_entry *entry = rli_calloc(sizeof *entry);
 
-    if (!entry || (!queue && !(queue = new_queue(op))) ||
+    if (!entry || (!queue && !(queue = new_queue(op, false))) ||
         !rli_crowd_join(&backlog->names, &entry->line, rli_lock_key(op->lock), op->lock->key_len, urgent ? RLI_GONE : now)) {
         rli_free(entry);
         free_empty_queues(backlog);

@@ -9,16 +9,21 @@ enum { TTL = 10000, FULL = RLI_MIN_WINDOW };
 static struct rli_op *fillers[2 * FULL];
 static int filler_count;
 
+static void connect_with(uint32_t count, const rl_options *options)
+{
+    begin_with(count, options);
+    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+    for (uint32_t i = 0; i < count; i++)
+        node_of(i)->conn.flow = (struct rli_flow){.window = FULL, .expires = RLI_NEVER};
+    filler_count = 0;
+}
+
 static void begin_connected(uint32_t count)
 {
     rl_options options = test_options();
 
     options.queue = RL_QUEUE_OFF;
-    begin_with(count, &options);
-    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
-    for (uint32_t i = 0; i < count; i++)
-        node_of(i)->conn.flow = (struct rli_flow){.window = FULL, .expires = RLI_NEVER};
-    filler_count = 0;
+    connect_with(count, &options);
 }
 
 static void fill(int count)
@@ -118,6 +123,40 @@ static void a_slow_minority_is_left_out(void **state)
     end();
 }
 
+static void a_stalled_queue_server_holds_up_only_its_waiters(void **state)
+{
+    rl_request request = {.size = sizeof request, .name = "held", .name_len = 4, .ttl_ms = TTL, .wait_ms = 60000};
+    rl_options options = test_options();
+    struct rli_op *waiter;
+    rl_lock *lock;
+
+    (void)state;
+    options.queue = RL_QUEUE_ON;
+    connect_with(3, &options);
+    rl_lock *holder = hold("held", TTL);
+
+    net.servers[net.client->engine.queue_order[0]].deaf = true;
+    for (int i = 0; i < FULL; i++) {
+        assert_int_equal(let_go(hold("a", TTL)), RL_OK);
+        forget_logs();
+    }
+    assert_int_equal(rli_prepare_acquire(net.client, &request, NULL, &waiter), RL_OK);
+    start(waiter);
+    settle();
+    assert_int_equal(net.client->engine.backlog.count, 1);
+    struct rli_op *op = start_acquire("b", TTL, 0);
+
+    pass(200 * MS);
+    assert_int_equal(take(op, &lock), RL_OK);
+    assert_int_equal(net.client->engine.backlog.count, 1);
+    rli_op_cancel(waiter, fake.now);
+    assert_int_equal(take(waiter, NULL), RL_CANCELED);
+    assert_null(net.client->engine.backlog.queues);
+    drop(lock);
+    drop(holder);
+    end();
+}
+
 static void a_retry_skips_a_server_that_owes_a_release(void **state)
 {
     (void)state;
@@ -191,9 +230,13 @@ static void pending_acquisitions_are_limited(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(validity_counts_from_the_sending),           cmocka_unit_test(a_request_without_time_is_not_sent),
-        cmocka_unit_test(a_silent_server_ends_the_backlog),           cmocka_unit_test(a_slow_minority_is_left_out),
-        cmocka_unit_test(a_retry_skips_a_server_that_owes_a_release), cmocka_unit_test(a_skipped_server_makes_no_outage),
+        cmocka_unit_test(validity_counts_from_the_sending),
+        cmocka_unit_test(a_request_without_time_is_not_sent),
+        cmocka_unit_test(a_silent_server_ends_the_backlog),
+        cmocka_unit_test(a_slow_minority_is_left_out),
+        cmocka_unit_test(a_retry_skips_a_server_that_owes_a_release),
+        cmocka_unit_test(a_skipped_server_makes_no_outage),
+        cmocka_unit_test(a_stalled_queue_server_holds_up_only_its_waiters),
         cmocka_unit_test(pending_acquisitions_are_limited),
     };
     return cmocka_run_group_tests_name("backlog", tests, NULL, NULL);
