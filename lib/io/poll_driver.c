@@ -290,6 +290,13 @@ RLI_COLD static void wake_called(struct rli_poll *poll)
     pthread_mutex_lock(poll->mutex);
 }
 
+/* Does the only thread return now, before any deadline that it knew of? Its next call then looks at the deadlines. */
+static bool is_last_turn(const struct rli_poll *poll, const struct rli_waiter *waiter, rli_instant now)
+{
+    return waiter && waiter->done && now < poll->driven_until && !poll->sleepers && !poll->keeper.waker &&
+           !poll->pump.engine->tasks;
+}
+
 /* One turn: wait, read, judge, write. */
 RLI_HOT static void turn(struct rli_poll *poll, const struct rli_waiter *waiter, rli_instant until)
 {
@@ -307,7 +314,7 @@ RLI_HOT static void turn(struct rli_poll *poll, const struct rli_waiter *waiter,
     poll->driving = true;
     struct rli_node *read = node_to_read(poll);
     now = read && lend(&read->link) ? wait_by_reading(poll, read) : wait_by_polling(poll);
-    if (rli_engine_deadline(engine) <= now)
+    if (!is_last_turn(poll, waiter, now) && rli_engine_deadline(engine) <= now)
         now = catch_up(poll);
     rli_pump_flush(&poll->pump, now);
     if (poll->keeper.resting && keeper_watches_closed(poll))
