@@ -10,6 +10,7 @@
  * so the id is requested only after a pause in the writes. */
 #include "conn/canary.h"
 
+#include "conn/batch.h"
 #include "proto/answer.h"
 
 #include <stdio.h>
@@ -403,6 +404,7 @@ static bool may_copy_canary(const struct rli_node *node)
 
 RLI_COLD void rli_node_canary_moved(struct rli_node *node, rli_instant now)
 {
+    rli_batch_end(node);
     node->conn.canary_moved_at = node->conn.written;
     if (may_copy_canary(node))
         copy_canary(node, &(struct rli_canary){0}, now);

@@ -236,6 +236,9 @@ void wait_ends(int i, bool has_lock)
     given_up += !has_lock && is_settled();
     if (has_lock)
         check_order(&waiters[i]);
+    for (int name = 0; name < nature.names && has_lock; name++) /* A short hold can fall between two looks. */
+        if (waiters[i].names >> name & 1 && in_order[name] < world_now)
+            in_order[name] = world_now;
     for (int other = 0; other < MAX_WAITERS && has_lock && !waiters[i].queues; other++)
         waiters[other].passed = true;
 }
