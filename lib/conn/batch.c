@@ -20,13 +20,21 @@ static const struct shape {
     [RLI_BATCH_GRANT] = {2, 3, (RLI_MAX_ARGS - FIRST_KEY) / 5},
 };
 
-static bool is_one_slot(const struct rli_command *command, uint32_t keys)
+/* Are all keys of the `count` calls that are formatted at `bytes` in one hash slot? */
+static bool is_one_slot(const char *bytes, const struct shape *shape, uint32_t count)
 {
-    uint16_t slot = rli_hash_slot(command->argv[FIRST_KEY], command->length[FIRST_KEY]);
+    struct rli_command one;
+    int slot = -1;
 
-    for (uint32_t i = FIRST_KEY + 1; i < FIRST_KEY + keys; i++)
-        if (rli_hash_slot(command->argv[i], command->length[i]) != slot)
-            return false;
+    for (uint32_t i = 0; i < count; i++) {
+        bytes = rli_parse(bytes, &one);
+        for (uint32_t key = FIRST_KEY; key < FIRST_KEY + shape->keys; key++) {
+            int next = rli_hash_slot(one.argv[key], one.length[key]);
+            if (slot >= 0 && next != slot)
+                return false;
+            slot = next;
+        }
+    }
     return true;
 }
 
@@ -65,9 +73,9 @@ void rli_batch_merge(struct rli_node *node)
     if (!rli_out_reserve(out, size)) /* The merged call is shorter, and is formatted behind the others. */
         return;
     char *end = out->bytes + out->to, *start = end - size;
-    combine(start, shape, batch->count, &command);
-    if (node->conn.greeting.cluster && !is_one_slot(&command, shape->keys * batch->count))
+    if (node->conn.greeting.cluster && !is_one_slot(start, shape, batch->count))
         return;
+    combine(start, shape, batch->count, &command);
     size_t merged = rli_format(&command, end, size);
     assert(merged <= size);
     memcpy(start, end, merged);

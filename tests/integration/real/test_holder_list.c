@@ -47,6 +47,7 @@ static const struct key_state {
     {"reservations only", "~000027 wake:live\n100000 0 ~000027 wake:live\n90000 r ~000008 wake:live", LIST, false},
     {"our reservation", "*shared\n100000 r " THEIRS "/r\n50000 % ~#", LIST, false},
     {"sorted, short", "*shared\n0 r 02\n30000 r " THEIRS "/r\n60000 r " THIRD "/r:x", LIST, false},
+    {"sorted, long", "*shared\n0 r 01\n100000 r " THEIRS "/r", LIST, false},
     {"sorted, ours alone", "*shared\n0 r 01\n100000 r " MINE "/r", LIST, false},
     {"sorted, ours first", "*shared\n0 r 02\n50000 r " MINE "/r\n100000 r " THEIRS "/r", LIST, false},
     {"sorted, ours last", "*shared\n0 r 02\n50000 r " THEIRS "/r\n100000 r " MINE "/r", LIST, false},

@@ -147,15 +147,22 @@ static void an_acl_may_refuse_the_command(void **state)
     rl_client_free(client);
 }
 
+/* Returns a proxy that makes any server look like Redis 8.4. */
+static ts_proxy *pretend(void)
+{
+    if (strncmp(ts_info(P1, "redis_version"), "6.0.", 4) == 0)
+        skip();
+    ts_proxy *proxy = ts_proxy_to(P1);
+    ts_proxy_answer(proxy, "HELLO", -1, "*4\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n8.4.0\r\n");
+    return proxy;
+}
+
 /* A managed service may report the version without having the command. */
 static void an_unknown_command_is_tried_once(void **state)
 {
-    ts_proxy *proxy = ts_proxy_to(P1);
+    ts_proxy *proxy = pretend();
 
     (void)state;
-    if (strncmp(ts_info(P1, "redis_version"), "6.0.", 4) == 0)
-        skip();
-    ts_proxy_answer(proxy, "HELLO", -1, "*4\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n8.4.0\r\n");
     ts_proxy_answer(proxy, "DELEX", -1, "-ERR unknown command 'DELEX'\r\n");
     rl_client *client = patient(ts_proxy_url(proxy));
     cycle_often(client);
@@ -165,12 +172,39 @@ static void an_unknown_command_is_tried_once(void **state)
     ts_proxy_stop(proxy);
 }
 
+/* The proxy gives this answer and deletes nothing, so the next cycle gets the lock only if the script has followed. */
+static void check_script_follows(const char *answer)
+{
+    ts_proxy *proxy = pretend();
+
+    ts_proxy_answer(proxy, "DELEX", -1, answer);
+    rl_client *client = patient(ts_proxy_url(proxy));
+    cycle_often(client);
+    ts_between(ts_proxy_requests(proxy, "DELEX"), 2, TRIES);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
+static void the_script_follows_a_zero(void **state)
+{
+    (void)state;
+    check_script_follows(":0\r\n");
+}
+
+static void the_script_follows_where_a_queue_exists(void **state)
+{
+    (void)state;
+    ts_set_px(P1, "{rl:k}:queue", "anything", LONG);
+    check_script_follows(":1\r\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(a_brief_lock_needs_no_script),  REAL_TEST(the_script_explains_a_loss),
         REAL_TEST(a_waiter_still_gets_the_lock),  REAL_TEST(other_releases_keep_the_script),
         REAL_TEST(an_acl_may_refuse_the_command), REAL_TEST(an_unknown_command_is_tried_once),
+        REAL_TEST(the_script_follows_a_zero),     REAL_TEST(the_script_follows_where_a_queue_exists),
     };
     return REAL_RUN("native", tests);
 }
