@@ -50,6 +50,15 @@ bool rli_alias_is_shared(const rl_lock *alias)
     return data_of(data_of(alias)->hold->handles)->next != NULL;
 }
 
+/* The mutex is free meanwhile, so the owner may re-enter the lock. */
+static void await_event(const rl_lock *alias)
+{
+    struct rli_client *client = rli_client_of(alias);
+
+    while ((client->telling == alias || client->telling == alias->target) && !pthread_equal(client->teller, pthread_self()))
+        pthread_cond_wait(&client->told, &client->mutex);
+}
+
 rl_lock *rli_alias_end(rl_lock *alias, int *ret_status)
 {
     struct rli_client *client = rli_client_of(alias);
@@ -59,8 +68,7 @@ rl_lock *rli_alias_end(rl_lock *alias, int *ret_status)
     rl_lock *lock = hold->lock;
 
     alias->state = RLI_LOCK_OVER;
-    while ((client->telling == alias || client->telling == lock) && !pthread_equal(client->teller, pthread_self()))
-        pthread_cond_wait(&client->told, &client->mutex);
+    await_event(alias);
     *data->link = data->next;
     if (data->next)
         data_of(data->next)->link = data->link;
@@ -73,6 +81,14 @@ rl_lock *rli_alias_end(rl_lock *alias, int *ret_status)
     rli_hold_free(&client->owners, hold);
     rli_owner_free_if_unused(&client->owners, owner);
     return lock;
+}
+
+rl_lock *rli_alias_end_if_last(rl_lock *alias)
+{
+    int ignored;
+
+    await_event(alias);
+    return rli_alias_is_shared(alias) ? NULL : rli_alias_end(alias, &ignored);
 }
 
 /* ---- Events ---------------------------------------------------------------------------------- */

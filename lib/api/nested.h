@@ -45,4 +45,7 @@ bool rli_alias_is_shared(const rl_lock *alias);
  * *ret_status is the result of a release. */
 rl_lock *rli_alias_end(rl_lock *alias, int *ret_status);
 
+/* Ends the alias only if it is the last, and then returns the handle of its lock, which nobody can re-enter any more. */
+rl_lock *rli_alias_end_if_last(rl_lock *alias);
+
 #endif

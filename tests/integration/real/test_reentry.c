@@ -221,6 +221,7 @@ struct job {
     rl_request request;
     rl_lock *lock;
     int status;
+    atomic_bool begun;
 };
 
 static void *acquire_job(void *arg)
@@ -304,6 +305,49 @@ static void the_end_of_an_inner_handle_wakes_its_watcher(void **state)
     pthread_join(thread, NULL);
     ts_equal(job.status, RL_CANCELED);
     ts_equal(rl_release(outer), RL_OK);
+    rl_client_free(client);
+}
+
+static void reenter_slowly(rl_lock *lock, const rl_event *event, void *arg)
+{
+    struct job *job = arg;
+
+    (void)lock;
+    if (event->kind != RL_EVENT_JEOPARDY || atomic_exchange(&job->begun, true))
+        return;
+    ts_sleep_ms(200); /* The test passes in either order, but means the other thread's call to begin first. */
+    acquire_job(job);
+}
+
+static bool has_begun(void *job)
+{
+    return ((struct job *)job)->begun;
+}
+
+/* The call waits for the handle's on_event without the mutex, so the owner can re-enter meanwhile. */
+static void release_after_cuts_no_lease_that_was_just_reentered(void **state)
+{
+    (void)state;
+    rl_client *client = patient(ts_server_url(P1));
+    struct job job = {.client = client, .request = request_for("a", OWNER)};
+    rl_request request = job.request;
+
+    request.ttl_ms = 6000;
+    request.renew = 1;
+    request.touch_within_ms = 1;
+    request.on_event = reenter_slowly;
+    request.event_data = &job;
+    rl_lock *outer = get(client, &request);
+    assert_true(ts_eventually(request.ttl_ms, has_begun, &job));
+    int status = rl_release_after(outer, 1, NULL);
+    ts_equal(job.status, RL_OK);
+    int64_t stored_ms = ts_pttl(P1, "rl:a"), remaining_ms = rl_lock_remaining_ms(job.lock);
+    ts_check(remaining_ms <= 0 || stored_ms >= remaining_ms, "the holder counts on %lld ms, but the key has %lld",
+             (long long)remaining_ms, (long long)stored_ms);
+    ts_equal(status, RL_E_INVALID);
+    ts_equal(rl_release(outer), RL_OK);
+    ts_equal(rl_release(job.lock), RL_OK);
+    check_gone("rl:a");
     rl_client_free(client);
 }
 
@@ -498,6 +542,7 @@ int main(void)
         REAL_TEST(no_thread_inherits_a_lock),
         REAL_TEST(an_owner_has_one_request_at_a_time),
         REAL_TEST(the_end_of_an_inner_handle_wakes_its_watcher),
+        REAL_TEST(release_after_cuts_no_lease_that_was_just_reentered),
         REAL_TEST(many_owners_with_many_handles_outlive_their_client),
         REAL_TEST(a_shorter_request_has_no_owner),
         REAL_TEST(async_reentry_answers_by_callback),
