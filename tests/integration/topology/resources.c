@@ -13,12 +13,15 @@ static int64_t lock_commands(ts_server *server)
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         calls += ts_calls(server, commands[i]);
     }
-    return calls;
+    /* The time for which a lock was held decides whether one of these replaces EVALSHA with its GET and DEL (S6.6). */
+    return calls + 3 * (ts_calls(server, "delex") + ts_calls(server, "delifeq"));
 }
 
 static int64_t commands_of_cycles(rl_client *client, ts_server *server, int cycles)
 {
-    cycle(client, "{b}x", LONG);
+    for (int i = 0; i < 10; i++) { /* The first brief one includes the trial of that command. */
+        cycle(client, "{b}x", LONG);
+    }
     int64_t before = lock_commands(server);
     for (int i = 0; i < cycles; i++) {
         cycle(client, "{b}x", LONG);
