@@ -187,6 +187,8 @@ active proctype world() {
            releases[a] = false;
            if
            :: key == a -> pass(p)
+           :: key == a -> key = FREE; left = 0; fast = false; releases[a] = true /* S6.6: the script follows the server's own command */
+           :: key == FREE -> pass(p)
 #ifdef RELEASE_ANY
            :: key < ALL -> pass(p)
 #endif
