@@ -9,20 +9,20 @@
 --         for several, an array: the fencing token, 0 held, -1 error
 
 local keys, args, try, count = KEYS, ARGV, redis.pcall, #KEYS / 2
-local time = redis.call('TIME')
-local digits = time[1] .. string.sub('00000' .. time[2], -6)
-local now, answers = tonumber(digits), count > 1 and {}
+local reading = redis.call('TIME')
+local stamp_text = reading[1] .. string.sub('00000' .. reading[2], -6)
+local stamp, answers = tonumber(stamp_text), count > 1 and {}
 
 -- The counter was not behind the clock, or is no number. Undoes both writes, and grants the lock as grant.lua does.
-local function grant_again(i, old)
-  local px = args[3 * i]
-  if type(old) == 'string' then try('SET', keys[count + i], old, 'PX', px) end
+local function grant_again(i, previous)
+  local lifetime = args[3 * i]
+  if type(previous) == 'string' then try('SET', keys[count + i], previous, 'PX', lifetime) end
   redis.call('DEL', keys[i])
   --#include counter
-  local err, last, clock = read_counter(keys[count + i], nil, px)
+  local err, last, clock = read_counter(keys[count + i], nil, lifetime)
   if err then return err end
   local fence = math.max((last or 0) + 1, clock)
-  write_counter(keys[count + i], nil, nil, fence, px)
+  write_counter(keys[count + i], nil, nil, fence, lifetime)
   redis.call('SET', keys[i], args[3 * i - 2], 'PX', args[3 * i - 1])
   return fence
 end
@@ -30,16 +30,16 @@ end
 for i = 1, count do
   local answer = try('SET', keys[i], args[3 * i - 2], 'NX', 'PX', args[3 * i - 1])
   if answer and answer.ok then
-    local old = try('SET', keys[count + i], digits, 'PX', args[3 * i], 'GET')
-    if not old or #old == #digits and old < digits and string.find(old, '^%d+$') then
-      answer = now
+    local previous = try('SET', keys[count + i], stamp_text, 'PX', args[3 * i], 'GET')
+    if not previous or #previous == #stamp_text and previous < stamp_text and string.find(previous, '^%d+$') then
+      answer = stamp
     elseif answers then
-      answer = select(2, pcall(grant_again, i, old))
+      answer = select(2, pcall(grant_again, i, previous))
     else
-      answer = grant_again(i, old)
+      answer = grant_again(i, previous)
     end
   end
   if not answers then return answer end
-  answers[i] = answer == now and now or tonumber(answer) or answer and -1 or 0
+  answers[i] = answer == stamp and stamp or tonumber(answer) or answer and -1 or 0
 end
 return answers

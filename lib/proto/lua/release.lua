@@ -7,18 +7,18 @@
 --         for several, an array: 1 released, 0 absent, 2 another's, -1 error
 
 -- The usual cases come first, because the functions below are created anew on every call.
-local count, current = #ARGV, nil
-if count == 1 then
+local total, current = #ARGV, nil
+if total == 1 then
   current = redis.call('GET', KEYS[1])
   if current == ARGV[1] and (not KEYS[2] or redis.pcall('EXISTS', KEYS[2]) == 0) then return redis.call('DEL', KEYS[1]) end
 else
   local keys, tokens, try, answers = KEYS, ARGV, redis.pcall, {}
-  for i = 1, count do
+  for i = 1, total do
     if try('GET', keys[i]) ~= tokens[i] then break end
     answers[i] = 1
   end
-  if answers[count] and (not keys[count + 1] or try('EXISTS', unpack(keys, count + 1)) == 0) then
-    redis.call('DEL', unpack(keys, 1, count))
+  if answers[total] and (not keys[total + 1] or try('EXISTS', unpack(keys, total + 1)) == 0) then
+    redis.call('DEL', unpack(keys, 1, total))
     return answers
   end
 end
@@ -32,7 +32,7 @@ local function release(lock, value, token, waiters)
     if waiters then tell(reserved_for(value) or '', 'go', '') end
     return {2, redis.call('PTTL', lock), holder(value, lock)}
   end
-  if waiters and (count == 1 and value or redis.pcall('EXISTS', waiters) ~= 0) then
+  if waiters and (total == 1 and value or redis.pcall('EXISTS', waiters) ~= 0) then
     pass(lock, waiters)
   elseif value then
     redis.call('DEL', lock)
@@ -40,11 +40,11 @@ local function release(lock, value, token, waiters)
   return value and 1 or 0
 end
 
-if count == 1 then return release(KEYS[1], current, ARGV[1], KEYS[2]) end
+if total == 1 then return release(KEYS[1], current, ARGV[1], KEYS[2]) end
 
 local answers = {}
-for i = 1, count do
-  local fine, answer = pcall(function() return release(KEYS[i], redis.call('GET', KEYS[i]), ARGV[i], KEYS[count + i]) end)
+for i = 1, total do
+  local fine, answer = pcall(function() return release(KEYS[i], redis.call('GET', KEYS[i]), ARGV[i], KEYS[total + i]) end)
   if not fine then
     local words = type(answer) == 'table' and answer.err or tostring(answer)
     answer = string.find(words, 'WRONGTYPE', 1, true) and 2 or -1

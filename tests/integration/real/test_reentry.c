@@ -171,7 +171,8 @@ static void a_lost_lock_is_told_to_living_handles_and_not_taken_again(void **sta
     rl_client *client = patient(ts_server_url(P1));
 
     for (int first_listens = 0; first_listens < 2; first_listens++) {
-        struct listener listeners[3] = {0};
+        struct listener listeners[3];
+        memset(listeners, 0, sizeof listeners);
         rl_request request = request_for("a", OWNER);
         rl_lock *locks[3];
 

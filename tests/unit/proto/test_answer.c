@@ -110,6 +110,7 @@ static enum said said_to(enum rli_kind kind, size_t i)
     case RLI_INSPECT:   /* see who_holds_a_lock */
     case RLI_LEADER:    /* see test_view.c */
     case RLI_FIND:      /* the same form */
+    case RLI_EDGES:     /* the same form */
     case RLI_PTTL:      /* see test_inspect.c */
     case RLI_ASK:       /* it may say what it likes */
         return YES;
