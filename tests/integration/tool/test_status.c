@@ -142,7 +142,8 @@ static void labels_columns_on_a_terminal(void **state)
     ts_equal(run_tool("lock", "--prefix", "t:", "-t", "2h", "--permits", "2", "--label", "web-2", "mixed"), 0);
     ts_command(server, "ZADD {t:mixed}:queue 1 waiter");
     struct tool one = start_on_terminal(TOOL, "status", "--prefix", "t:", "mixed");
-    await_text(&one, "   1 waiting   1 reader   1 permit\r\nMODE      HOLDER  ID                EXPIRES\r\npermit 0  web-2   ");
+    await_text(&one, "   1 waiting   1 reader   1 permit\r\nMODE      HOLDER  ID                EXPIRES\r\npermit ");
+    await_text(&one, "  web-2   "); /* Which permit it got is random. */
     await_text(&one, "\r\nreader    web-1   ");
     await_text(&one, "  HOLDER ID         EXPIRES  LATENCY  ANSWER\r\n");
     await_text(&one, "  held");
@@ -151,7 +152,7 @@ static void labels_columns_on_a_terminal(void **state)
     await_text(&all, "mixed  held (1 reader, 1 permit)  web-2 and 1 more");
     ts_equal(end_of(&all), 0);
     output_of((const char *[]){TOOL, "status", "--prefix", "t:", "mixed", NULL});
-    ts_check(strstr(output, "   1 wait   1 reader   1 permit\n  permit 0   id ") && !strstr(output, "SERVER"), "%s", output);
+    ts_check(strstr(output, "   1 wait   1 reader   1 permit\n  permit ") && !strstr(output, "SERVER"), "%s", output);
 }
 
 static void takes_the_flags_of_flock(void **state)
