@@ -17,10 +17,10 @@ enum { MOST_USERS = 1600, NAMES = 12, LEASE_MS = 60000, RENEWED_MS = 3000, PERMI
 enum { COMMANDS = 5 };
 
 static struct user {
-    int client, name;
-    enum mode mode;
     rl_op *op;
     rl_lock *lock;
+    int client, name;
+    enum mode mode;
     bool ended;
 } users[MOST_USERS];
 static int user_count, pending;

@@ -38,6 +38,7 @@ struct ring { /* shared by its processes */
     const char *urls;
     enum kind kind;
     int size;
+    atomic_bool may_start;
     atomic_int joined, holding, victims;
     _Atomic int64_t closed_at, broken_at;
     char message[1024];
@@ -63,6 +64,9 @@ static int run_member(int out, void *arg)
 {
     struct ring *ring = arg;
     int place = ring->joined++;
+
+    while (!ring->may_start)
+        ts_sleep_ms(20);
     rl_options options = options_with(SOON, 300);
     options.trust = RL_TRUST_DEFAULT;
     rl_client *client = client_with(ring->urls, &options);
@@ -114,6 +118,9 @@ static void check_cycles(const char *urls)
         for (int j = 0; j < rings[i].size; j++)
             children[count++] = ts_child_start(run_member, &rings[i]);
     }
+    /* The proxies' threads must rest during the forks: ASan's allocator stays locked in a child if one of them was inside it. */
+    for (int i = 0; i < RINGS; i++)
+        rings[i].may_start = true;
     for (int i = 0; i < count; i++)
         ts_equal(ts_child_wait(&children[i], LONG), 0);
     for (const struct ring *ring = rings; ring < rings + RINGS; ring++) {

@@ -62,7 +62,7 @@ static void validity_counts_from_the_sending(void **state)
     net.servers[0].mute = false;
     pass(0);
     assert_int_equal(take(op, &lock), RL_OK);
-    assert_true(lock->e[0] == rli_confirmed(&net.client->env.terms, fake.now, TTL * MS));
+    assert_true(lock && lock->e[0] == rli_confirmed(&net.client->env.terms, fake.now, TTL * MS));
     drop(lock);
     end_fillers();
 }
