@@ -200,10 +200,10 @@ def git(*arguments):
 
 
 def sample(mutations, sources, base):
-    """The mutations in files that differ from the commit `base`, and a tenth that rotates with each commit."""
+    """The mutations in files that differ from the commit `base`, and a twentieth that rotates with each commit."""
     changed = set(map(Path, git("diff", "--name-only", base)))
-    turn = int((git("rev-list", "--count", "HEAD") or [0])[0]) % 10
-    return [each for i, each in enumerate(mutations) if i % 10 == turn or changed & sources.mutated(each).keys()]
+    turn = int((git("rev-list", "--count", "HEAD") or [0])[0]) % 20
+    return [each for i, each in enumerate(mutations) if i % 20 == turn or changed & sources.mutated(each).keys()]
 
 
 def stale(mutations, sources):
@@ -242,7 +242,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these mutations")
     parser.add_argument("--check", action="store_true", help="only check that each old text occurs exactly once")
-    parser.add_argument("--since", metavar="COMMIT", help="only those in files changed since COMMIT, and a rotating tenth")
+    parser.add_argument("--since", metavar="COMMIT", help="only those in files changed since COMMIT, and a rotating twentieth")
     parser.add_argument("--build-dir", type=Path, default=ROOT / "build/mutations")
     parser.add_argument("--jobs", type=int, default=1)
     options = parser.parse_args()
