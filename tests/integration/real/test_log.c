@@ -29,18 +29,6 @@ static bool is_readable(int fd)
     return poll(&waits, 1, 0) == 1;
 }
 
-static uint64_t mixed_ttls(rl_client *client)
-{
-    rl_stats_values values = {.size = sizeof values};
-    rl_stats *stats;
-
-    ts_equal(rl_stats_new(&stats), RL_OK);
-    ts_equal(rl_client_stats(client, stats), RL_OK);
-    ts_equal(rl_stats_get(stats, &values), RL_OK);
-    rl_stats_free(stats);
-    return values.mixed_ttls;
-}
-
 /* Without max_ttl_ms, a grace period for the shorter ttl would end within the longer lease (D8). */
 static void mixed_ttls_are_counted_and_logged_once(void **state)
 {
@@ -60,13 +48,13 @@ static void mixed_ttls_are_counted_and_logged_once(void **state)
         ts_equal(rl_extend(lock, LONG, NULL), RL_OK);
         ts_equal(rl_extend(shorter, LONG / 2, NULL), RL_OK);
         ts_equal(refused(other, "mixed", LONG, 300, NULL), RL_BUSY);
-        ts_equal(mixed_ttls(holder) + mixed_ttls(other), 0);
+        ts_equal(stats_of(holder).mixed_ttls + stats_of(other).mixed_ttls, 0);
 
         ts_equal(rl_extend(lock, 2L * LONG, NULL), RL_OK);
         ts_equal(rl_extend(lock, 3L * LONG, NULL), RL_OK);
         ts_equal(refused(other, "mixed", LONG, 300, NULL), RL_BUSY);
-        ts_equal(mixed_ttls(holder), safe ? 0 : 2);
-        ts_equal(mixed_ttls(other) > 0, !safe);
+        ts_equal(stats_of(holder).mixed_ttls, safe ? 0 : 2);
+        ts_equal(stats_of(other).mixed_ttls > 0, !safe);
         if (!safe)
             ts_check(strcmp(next(holder, RL_LOG_MIXED_TTLS).name, "mixed") == 0, "another name");
         nothing_more(holder);
