@@ -183,6 +183,8 @@ static double compare_burst(struct target *t, const char *what, rl_request reque
 
     snprintf(name, sizeof name, "%ld %s, paced", count, what);
     report_figure(&t->bench->report, "overload", t->label, name, paced, "s");
+    snprintf(name, sizeof name, "%ld %s, at once", count, what);
+    report_figure(&t->bench->report, "overload", t->label, name, burst, "s");
     report_goal(&t->bench->report, "P30", AT_MOST, 2, NO_GATE, burst / paced, "%s: %ld %s at once / paced", t->label, count, what);
     return (double)count / paced;
 }

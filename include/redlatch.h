@@ -169,7 +169,8 @@ typedef struct rl_options {
     int64_t node_timeout_ms;    /* 250; 1 .. 600000; for one node to be looked up, connected to and to answer one request */
     int64_t cleanup_timeout_ms; /* 250; 0 .. 600000; extra time to undo a failed attempt */
     int64_t retry_min_ms;       /* 5; 1 .. retry_max; a pause between attempts is uniform in [min, bound], */
-    int64_t retry_max_ms;       /* 200; .. 600000; where bound doubles from 20 up to max; never beyond the holder's lease */
+    int64_t retry_max_ms;       /* 200; .. 600000; where bound doubles from 20 up to max; never beyond the holder's lease.
+                                   While overloaded servers keep answering too late, it doubles further, up to 6400 */
     int64_t min_validity_ms;    /* 1; 1 .. RL_MAX_TTL_MS; less than this left on success is RL_E_TOO_SLOW */
     uint32_t drift_ppm;         /* 10000 (1 %); 0 .. 500000; the lease is taken to be ttl * drift + 2 ms shorter. Must cover the
                                    rate error of both clocks and forward steps of a server's clock within a lease */

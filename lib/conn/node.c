@@ -157,6 +157,7 @@ static void ready(struct rli_node *node, rli_instant now)
     rli_node_enter(node, RLI_NODE_READY);
     node->counts->connects_ok++;
     node->conn.flow.round_trip = rli_until(now, node->conn.greeted); /* It is at most that. */
+    node->env->late_answers += node->conn.flow.round_trip > node->env->terms.node_timeout;
     rli_node_tell(node, true, now);
     node->reconnecting = node->dropped = false;
     rli_out_wipe(&node->out);
@@ -396,11 +397,15 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
     if (request->weight)
         measure(node, request, now);
     node->conn.useful = true;
-    node->backoff = 0;
-    node->backoff_until = RLI_GONE;
     if (reply->type == RLI_ERROR || node->loading_since != RLI_NEVER)
         rli_node_notice_misplaced(node, reply, now);
-    node->conn.misplaced |= node->conn.hushed && rli_add(node->begun, node->hush) <= now;
+    node->backoff_until = RLI_GONE;
+    if (now >= request->deadline) { /* The server may be overloaded, and a new connection would add to that (FC5). */
+        node->env->late_answers++;
+    } else {
+        node->backoff = 0;
+        node->conn.misplaced |= node->conn.hushed && rli_add(node->begun, node->hush) <= now;
+    }
     if (request->batch_size)
         answered_batch(node, request, reply, now);
     else if (request->native)
@@ -602,7 +607,7 @@ static rli_instant given_up_at(const struct rli_node *node)
 
     if (!node->needed && node->role != RLI_ROLE_SOURCE)
         return rli_add(deadline, given_up_after);
-    return rli_add(rli_max(deadline, silent_at(node)), node->env->terms.node_timeout);
+    return rli_add(rli_max(deadline, silent_at(node)), node->env->terms.node_timeout + node->backoff);
 }
 
 /* A poll changes nothing, so it goes out behind AUTH without waiting for that reply. */

@@ -43,16 +43,31 @@ rli_span rli_backoff_shorten(struct rli_backoff *backoff, const struct rli_terms
     return free_in > 0 && free_in < length ? free_in + between(backoff, 0, 5 * RLI_MS) : length;
 }
 
-rli_span rli_backoff_exponential(struct rli_backoff *backoff, const struct rli_terms *terms)
+static rli_span double_up_to(struct rli_backoff *backoff, const struct rli_terms *terms, rli_span most)
 {
     rli_span length, free_in = rli_backoff_until_free(backoff, terms);
 
     backoff->splits = 0;
-    backoff->bound = backoff->bound ? rli_min(backoff->bound * 2, terms->retry_max) : rli_min(20 * RLI_MS, terms->retry_max);
+    backoff->bound = backoff->bound ? rli_min(backoff->bound * 2, most) : rli_min(20 * RLI_MS, terms->retry_max);
     length = between(backoff, terms->retry_min, backoff->bound);
     if (free_in < length)
         length = rli_min(length, rli_max(free_in, 0) + between(backoff, 0, 5 * RLI_MS));
     return length;
+}
+
+rli_span rli_backoff_exponential(struct rli_backoff *backoff, const struct rli_terms *terms)
+{
+    return double_up_to(backoff, terms, terms->retry_max);
+}
+
+/* A stall gives one batch of late answers, and so doubles the bound once. */
+rli_span rli_backoff_after_outage(struct rli_backoff *backoff, const struct rli_terms *terms, uint32_t late_answers)
+{
+    static const rli_span most_when_overloaded = 6400 * RLI_MS;
+    rli_span most = late_answers != backoff->late_answers ? most_when_overloaded : backoff->bound;
+
+    backoff->late_answers = late_answers;
+    return double_up_to(backoff, terms, rli_max(most, terms->retry_max));
 }
 
 rli_span rli_backoff_after_split(struct rli_backoff *backoff, const struct rli_terms *terms, rli_span slowest, rli_span most)

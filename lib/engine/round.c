@@ -585,6 +585,14 @@ RLI_HOT static bool is_unfit(const struct rli_round *round, uint32_t node, struc
     return true;
 }
 
+/* An attempt does not leave out the server of its reservation, whose window has admitted it already. That server would otherwise
+ * reserve our permit for every later waiter (FC2). */
+static bool is_left_out(const struct rli_round *round, uint32_t node, const struct rli_node *route, rli_instant now)
+{
+    return rli_node_load(route) && weight_of(round) && rli_node_is_overloaded(route, now) &&
+           (!has_place(round, node) || rli_kind_is(round->kind, RLI_ENQUEUES));
+}
+
 /* Why the node does not take the request now; false: it does. */
 static bool refuses(const struct rli_round *round, uint32_t node, rli_instant now, struct rli_answer *ret)
 {
@@ -599,7 +607,7 @@ static bool refuses(const struct rli_round *round, uint32_t node, rli_instant no
         return true;
     if (rli_node_refuses(route, rli_kind_is(round->kind, RLI_CLEANS), touched, needed, now, ret))
         return true;
-    if (round->skips & rli_bit(node) || (rli_node_load(route) && weight_of(round) && rli_node_is_overloaded(route, now))) {
+    if (round->skips & rli_bit(node) || is_left_out(round, node, route, now)) {
         *ret = rli_answer_lost(RL_NODE_LATE, 0);
         return true;
     }

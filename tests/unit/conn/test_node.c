@@ -558,6 +558,41 @@ static void a_needed_node_is_given_up_soon(void **state)
     end();
 }
 
+/* FC5 */
+static void a_needed_node_gets_longer_with_each_failure(void **state)
+{
+    (void)state;
+    begin();
+    alone.node.needed = true;
+    for (int failures = 0; failures < 3; failures++) {
+        ask(RLI_EXTEND, "a", 10000 * MS);
+        rli_node_connected(&alone.node, fake.now);
+        expect_tick_in((250 + 200 * failures) * MS);
+        expect_log("a!unreachable,ETIMEDOUT");
+    }
+    end();
+}
+
+/* FC5 */
+static void only_an_answer_in_time_ends_the_back_off(void **state)
+{
+    (void)state;
+    for (int late = 0; late < 2; late++) {
+        begin_ready();
+        alone.node.needed = true;
+        alone.node.backoff = 400 * MS;
+        ask(RLI_EXTEND, "a", 250 * MS);
+        expect_sent(EXTEND("a"));
+        fake.now += 250 * MS - !late;
+        receive(":1\r\n");
+        assert_int_equal(alone.env.late_answers, late);
+        ask(RLI_EXTEND, "b", 250 * MS);
+        expect_tick_in((late ? 900 : 500) * MS);
+        expect_state(RLI_NODE_OFF);
+        end();
+    }
+}
+
 /* After a fail-over the name leads elsewhere, which only a new connection sees: not before all is counted, and not more often than every
  * 500 ms. */
 static void a_misplaced_server_is_left(void **state)
@@ -1116,6 +1151,8 @@ int main(void)
         cmocka_unit_test(time_is_granted_again_once),
         cmocka_unit_test(time_is_granted_again_for_the_handshake),
         cmocka_unit_test(a_needed_node_is_given_up_soon),
+        cmocka_unit_test(a_needed_node_gets_longer_with_each_failure),
+        cmocka_unit_test(only_an_answer_in_time_ends_the_back_off),
         cmocka_unit_test(a_misplaced_server_is_left),
         cmocka_unit_test(a_server_that_loads_for_long_is_left),
         cmocka_unit_test(a_refused_address_leads_to_the_next),

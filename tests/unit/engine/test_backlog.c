@@ -123,6 +123,28 @@ static void a_slow_minority_is_left_out(void **state)
     end();
 }
 
+static void the_server_of_a_reservation_is_not_left_out(void **state)
+{
+    struct rli_ticket ticket = {.node = 2};
+
+    (void)state;
+    begin_connected(3);
+    rl_lock *lock = hold("a", TTL);
+    struct rli_round *round = rli_round_new(&net.client->engine.rounds, lock, RLI_SET, TTL * MS);
+
+    node_of(2)->owed.weight += 2 * FULL;
+    assert_int_equal(rli_round_refusal(round, 2, fake.now).outcome, RL_NODE_LATE);
+    round->ticket = &ticket;
+    assert_int_equal(rli_round_refusal(round, 2, fake.now).outcome, RL_NODE_NOT_ASKED);
+    round->kind = RLI_PLACE; /* A request for a reservation has not been admitted by anything. */
+    assert_int_equal(rli_round_refusal(round, 2, fake.now).outcome, RL_NODE_LATE);
+    node_of(2)->owed.weight -= 2 * FULL;
+    round->ticket = NULL;
+    rli_round_free_if_done(round);
+    drop(lock);
+    end();
+}
+
 static void a_stalled_queue_server_holds_up_only_its_waiters(void **state)
 {
     rl_request request = {.size = sizeof request, .name = "held", .name_len = 4, .ttl_ms = TTL, .wait_ms = 60000};
@@ -234,6 +256,7 @@ int main(void)
         cmocka_unit_test(a_request_without_time_is_not_sent),
         cmocka_unit_test(a_silent_server_ends_the_backlog),
         cmocka_unit_test(a_slow_minority_is_left_out),
+        cmocka_unit_test(the_server_of_a_reservation_is_not_left_out),
         cmocka_unit_test(a_retry_skips_a_server_that_owes_a_release),
         cmocka_unit_test(a_skipped_server_makes_no_outage),
         cmocka_unit_test(a_stalled_queue_server_holds_up_only_its_waiters),
