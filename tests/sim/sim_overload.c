@@ -158,7 +158,7 @@ static void take_renewed_lock(void *arg)
     pending++;
 }
 
-static void end_renewed_lock(void *arg)
+static void end_renewed_lock_now(void *arg)
 {
     rl_lock *lock = *(rl_lock **)arg;
 
@@ -166,6 +166,11 @@ static void end_renewed_lock(void *arg)
         violated("client %d has lost its renewed lock in the burst", client_current());
     if (rl_async_release(lock, NULL, NULL) != RL_OK)
         violated("a release was refused");
+}
+
+static void end_renewed_lock(void *arg)
+{
+    run_as((int)((rl_lock **)arg - renewed), end_renewed_lock_now, arg, end_renewed_lock);
 }
 
 static void run_while_pending(true_time end)
@@ -204,7 +209,7 @@ void overload_run(void)
                  (long long)((world_now - began) / MS));
     world_run(world_now + 1000 * MS);
     for (int c = 0; c < nature.clients; c++)
-        client_run(c, end_renewed_lock, &renewed[c]);
+        end_renewed_lock(&renewed[c]);
     world_run(world_now + 30000 * MS);
     if (!world_failed)
         servers_each_key(world_now, check_key);
