@@ -14,7 +14,7 @@
  *               request, and ends at the last reply, at the end of the stream, or after the clean-up timeout.
  *   UNROUTED    The node has no server and never leaves this state. It holds a voter's requests until they have a route.
  *
- * RESOLVING, CONNECTING and GREETING share one node timeout, to which failures in a row add (FC5). Every state but UNROUTED can
+ * RESOLVING, CONNECTING and GREETING share one node timeout, to which timeouts in a row add (FC5). Every state but UNROUTED can
  * lead to OFF.
  *
  * When a connection is lost, only requests that create nothing are sent again. A connection that
@@ -481,8 +481,8 @@ static bool greet(struct rli_node *node)
     return true;
 }
 
-/* A needed node does not pause between attempts, so each gets longer instead. An overloaded server would otherwise spend all its time
- * on handshakes that their clients have given up (FC5). */
+/* A needed node does not pause between attempts, so after a timeout the next gets longer. An overloaded server would otherwise
+ * spend all its time on handshakes that their clients have given up (FC5). */
 void rli_node_connected(struct rli_node *node, rli_instant now)
 {
     if (node->state != RLI_NODE_CONNECTING)
@@ -491,8 +491,10 @@ void rli_node_connected(struct rli_node *node, rli_instant now)
     node->granted = false;
     node->conn.securing = false;
     node->conn.heard = node->conn.used = node->conn.greeted = now;
-    if (node->needed && !another_address_is_left(node))
-        node->address_expires = node->expires = rli_add(node->expires, 4 * node->backoff);
+    if (node->needed && node->failure.sys_errno == ETIMEDOUT && !another_address_is_left(node)) {
+        node->expires = rli_max(node->expires, rli_add(node->begun, node->env->terms.node_timeout + 2 * node->backoff));
+        node->address_expires = node->expires;
+    }
     node->conn.codec = rli_codec_new();
     if (node->conn.codec && greet(node)) {
         if (!node->conn.greeting.count) /* nothing to wait for: the tick ends the handshake */

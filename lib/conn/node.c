@@ -157,7 +157,7 @@ static void ready(struct rli_node *node, rli_instant now)
     rli_node_enter(node, RLI_NODE_READY);
     node->counts->connects_ok++;
     node->conn.flow.round_trip = rli_until(now, node->conn.greeted); /* It is at most that. */
-    node->env->late_answers += node->conn.flow.round_trip > node->env->terms.node_timeout;
+    node->env->late_answers += node->needed && node->conn.flow.round_trip > node->env->terms.node_timeout;
     rli_node_tell(node, true, now);
     node->reconnecting = node->dropped = false;
     rli_out_wipe(&node->out);
@@ -400,7 +400,8 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
     if (reply->type == RLI_ERROR || node->loading_since != RLI_NEVER)
         rli_node_notice_misplaced(node, reply, now);
     node->backoff_until = RLI_GONE;
-    if (now >= request->deadline) { /* The server may be overloaded, and a new connection would add to that (FC5). */
+    if (node->needed &&
+        now >= request->deadline) { /* The server may be overloaded, and a new connection would add to that (FC5). */
         node->env->late_answers++;
     } else {
         node->backoff = 0;

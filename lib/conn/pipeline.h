@@ -227,7 +227,7 @@ struct rli_node {
     rli_instant retry_at;        /* connecting: the local backlog was full */
     rli_instant backoff_until;
     rli_instant loading_since; /* RLI_NEVER: its last answer was not that it is loading */
-    rli_span backoff;          /* 0: it has answered in time since the last failure */
+    rli_span backoff;          /* 0: it has answered since the last failure; in time, if it is needed */
     bool reconnecting;         /* its last connection was in use when it ended */
     bool dropped;              /* the peer closed the last connection, and there is no new one yet (R4) */
     bool granted;              /* time in which nobody drove was granted to this step of connecting already */

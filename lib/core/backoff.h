@@ -9,7 +9,7 @@
 struct rli_backoff {
     uint64_t seed;                  /* the caller sets it to any number */
     unsigned splits;                /* split votes in a row */
-    uint32_t late_answers;          /* the client's count of them at the last pause */
+    uint32_t late_answers;          /* the client's count of them when it was last looked at */
     rli_span bound;                 /* of the next exponential pause */
     rli_span free_in[RL_MAX_NODES]; /* how long another holder's key will live on each server; RLI_NEVER if it has not said */
 };
@@ -20,6 +20,13 @@ rli_span rli_backoff_exponential(struct rli_backoff *backoff, const struct rli_t
 /* Returns the pause after a failure for lack of answers. It is as above, but may outgrow retry_max while answers keep coming late:
  * then the servers are overloaded, and recover only if their clients ask less often (FC5). */
 rli_span rli_backoff_after_outage(struct rli_backoff *backoff, const struct rli_terms *terms, uint32_t late_answers);
+
+/* The servers have answered, or have not been asked yet. Earlier overload is forgotten. */
+static inline void rli_backoff_end_outage(struct rli_backoff *backoff, const struct rli_terms *terms, uint32_t late_answers)
+{
+    backoff->late_answers = late_answers;
+    backoff->bound = rli_min(backoff->bound, terms->retry_max);
+}
 
 /* Returns the pause after a split vote, which keeps the contenders from meeting again. It scales with the slowest answer, and is at
  * most the longer of that and `most`. */

@@ -191,6 +191,7 @@ RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_
         rli_backlog_describe(op, in, now);
     if (op->grace && in->event == RLI_RESUME) /* The time that the caller's own loop kept it from the servers is not lost. */
         op->machine.acquire.attempt.deadline = rli_add(op->machine.acquire.attempt.deadline, op->grace);
+    in->late_answers = op->engine->env->late_answers;
     rli_acquire_step(&op->machine.acquire, now, in, out);
     if (!out->finished || out->status != RL_OK)
         keep_evidence(op, out);

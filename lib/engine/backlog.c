@@ -58,7 +58,6 @@ void rli_backlog_describe(const struct rli_op *op, struct rli_input *in, rli_ins
 {
     const struct rli_backlog_queue *queue = op->engine->backlog.count ? find_queue(op, false) : NULL;
 
-    in->late_answers = op->engine->env->late_answers;
     in->backlog = queue && queue->first && in->event != RLI_RESUME;
     for (uint32_t i = 0; i < op->engine->env->terms.nodes; i++) {
         if (rli_node_load(rli_route(&op->engine->voters[i], op->lock)) >= RLI_MIN_WINDOW) {

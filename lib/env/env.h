@@ -31,7 +31,7 @@ struct rli_env {
     char fence_record[RL_MAX_PREFIX + sizeof RLI_DESIGNATION_NAME]; /* their key */
     bool queue;                                                     /* waiters stand in a queue; connections are made to listen */
     uint32_t kept;                                                  /* locks that are, or are to be, kept (keep.h) */
-    uint32_t late_answers;        /* answers that came after their deadline; it wraps around (FC5) */
+    uint32_t late_answers;        /* answers of needed nodes that came after their deadline; it wraps around (FC5) */
     bool on_loop;                 /* of the callback front: the blocking calls refuse its handles */
     bool mixed_ttls_logged;       /* That record is written only once. */
     bool closed;                  /* freed by its owner: handles answer RL_E_CLOSED */

@@ -559,17 +559,22 @@ static void a_needed_node_is_given_up_soon(void **state)
 }
 
 /* FC5 */
-static void a_needed_node_gets_longer_with_each_failure(void **state)
+static void a_needed_node_gets_longer_after_each_timeout(void **state)
 {
     (void)state;
     begin();
     alone.node.needed = true;
-    for (int failures = 0; failures < 3; failures++) {
+    for (int timeouts = 0; timeouts < 3; timeouts++) {
         ask(RLI_EXTEND, "a", 10000 * MS);
         rli_node_connected(&alone.node, fake.now);
-        expect_tick_in((250 + 200 * failures) * MS);
+        expect_tick_in((250 + 100 * timeouts) * MS);
         expect_log("a!unreachable,ETIMEDOUT");
     }
+    ask(RLI_EXTEND, "a", 10000 * MS);
+    fail_to_connect(ECONNREFUSED);
+    ask(RLI_EXTEND, "a", 10000 * MS);
+    rli_node_connected(&alone.node, fake.now);
+    expect_tick_in(250 * MS);
     end();
 }
 
@@ -1151,7 +1156,7 @@ int main(void)
         cmocka_unit_test(time_is_granted_again_once),
         cmocka_unit_test(time_is_granted_again_for_the_handshake),
         cmocka_unit_test(a_needed_node_is_given_up_soon),
-        cmocka_unit_test(a_needed_node_gets_longer_with_each_failure),
+        cmocka_unit_test(a_needed_node_gets_longer_after_each_timeout),
         cmocka_unit_test(only_an_answer_in_time_ends_the_back_off),
         cmocka_unit_test(a_misplaced_server_is_left),
         cmocka_unit_test(a_server_that_loads_for_long_is_left),
