@@ -18,7 +18,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-enum { MS = 1000000, CLIENTS = 1000, HOLDERS = 1000 };
+enum { MS = 1000000, CLIENTS = 1000, HOLDERS = 1000, LIMIT_S = 90 };
 
 struct target {
     struct bench *bench;
@@ -73,6 +73,7 @@ struct run {
     struct target *target;
     rl_request request; /* Without a name, each request gets its own. */
     long wanted, started, served, failed, released;
+    int64_t ends;    /* No further request is started from then on. */
     rl_lock **locks; /* NULL: each lock is released at once. */
 };
 
@@ -110,7 +111,7 @@ static void on_acquired(int status, rl_lock *lock, const rl_report *report, void
         die("overload: a release was refused");
     }
     *(status == RL_OK ? &run->served : &run->failed) += 1;
-    if (run->started < run->wanted) {
+    if (run->started < run->wanted && now_ns() < run->ends) {
         ask(run, run->target->async);
     }
 }
@@ -145,7 +146,8 @@ static rl_request waiting_request(void)
     return request;
 }
 
-/* Returns the seconds until all are served, with at most `outstanding` under way. Readers and permits are held until then. */
+/* Returns the seconds until all are served, with at most `outstanding` under way, or 0 if they are not served within the limit.
+ * Readers and permits are held until then. */
 static double serve(struct target *t, rl_request request, long count, long outstanding)
 {
     char name[48];
@@ -153,6 +155,8 @@ static double serve(struct target *t, rl_request request, long count, long outst
     double heap = heap_bytes();
     int64_t began = now_ns();
 
+    run.ends = began + LIMIT_S * 1000L * MS;
+    run.request.wait_ms = LIMIT_S * 1000L;
     if (request.shared || request.permits) {
         run.request.name = name;
         run.request.name_len = (size_t)snprintf(name, sizeof name, "shared-%ld", t->serial++);
@@ -168,11 +172,12 @@ static double serve(struct target *t, rl_request request, long count, long outst
     await_results(&run);
     double seconds = (double)(now_ns() - began) / 1e9;
 
-    if (run.failed) {
-        die("overload, %s: %ld waiting requests have failed", t->label, run.failed);
+    if (run.served < count) {
+        report_goal(&t->bench->report, "P31", AT_MOST, 0, 0, (double)(count - run.served),
+                    "%s: of %ld requests, %ld at a time, not served", t->label, count, outstanding);
     }
     clean_up(&run);
-    return seconds;
+    return run.served < count ? 0 : seconds;
 }
 
 /* Returns the paced rate. */
@@ -181,6 +186,9 @@ static double compare_burst(struct target *t, const char *what, rl_request reque
     double paced = serve(t, request, count, paced_outstanding), burst = serve(t, request, count, count);
     char name[64];
 
+    if (paced == 0 || burst == 0) {
+        return 0;
+    }
     snprintf(name, sizeof name, "%ld %s, paced", count, what);
     report_figure(&t->bench->report, "overload", t->label, name, paced, "s");
     snprintf(name, sizeof name, "%ld %s, at once", count, what);
@@ -268,8 +276,10 @@ static void measure_target(struct target *t, const char *name)
 
     compare_burst(t, "readers", readers, holders, 4);
     compare_burst(t, "permits", permits, holders, 4);
-    offer(t, peak, 2);
-    offer(t, peak, 10);
+    if (peak > 0) {
+        offer(t, peak, 2);
+        offer(t, peak, 10);
+    }
     report_goal(&t->bench->report, "P31", AT_MOST, 0, 0, rl_lock_remaining_ms(t->renewed) <= 0, "%s: renewed locks lost", t->label);
     rl_lock_free(t->renewed);
     start_together(t, t->bench->quick ? CLIENTS / 10 : CLIENTS);
