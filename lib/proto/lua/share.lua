@@ -147,20 +147,23 @@ local function is_full(list, own)
   return #list.lines >= MOST_LINES and not find(list, own)
 end
 
--- Returns the lowest permit from `first` on that has no line.
-local function free_permit(list, first, own)
-  local taken = {}
-  for _, line in ipairs(list.lines) do taken[line.mode] = line.who ~= own end
-  while taken[tostring(first)] do first = first + 1 end
-  return first
+-- Returns the lowest permit from `first` on that has no line, and the lowest of all.
+local function free_permits(list, first, own)
+  local lines, taken, lowest = list.lines, {}, 0
+  for i = 1, #lines do taken[tonumber(lines[i].mode) or 'r'] = lines[i].who ~= own end
+  while taken[first] do first = first + 1 end
+  while taken[lowest] do lowest = lowest + 1 end
+  return first, lowest
 end
 
--- Returns the mode in which a non-exclusive waiter could enter.
-local function vacancy(list, permits)
+-- Returns the mode in which a non-exclusive waiter could enter. The search for a permit starts at a hash of its entry: a
+-- permit that is held on the other servers only looks free here, and must not be offered to every waiter.
+local function vacancy(list, entry)
+  local permits = permits_of(entry)
   if list.writer or is_full(list) then return end
   if permits == 0 then return 'r' end
-  local permit = free_permit(list, 0)
-  return permit < permits and tostring(permit) or nil
+  local permit, lowest = free_permits(list, tonumber(string.sub(redis.sha1hex(entry), 1, 6), 16) % permits)
+  return lowest < permits and tostring(permit < permits and permit or lowest) or nil
 end
 
 -- Returns what has to end first before a waiter without a vacancy can enter.
@@ -216,7 +219,7 @@ local function admit(list, own)
     local entry, left = living(queue)
     if not entry then return end
     local permits, reserved = permits_of(entry), find(list, reservation_of(entry))
-    local mode = permits and (reserved and reserved.mode or not backlog(list) and vacancy(list, permits))
+    local mode = permits and (reserved and reserved.mode or not backlog(list) and vacancy(list, entry))
     local listens = not left and entry ~= own
     local heard = not mode and listens and is_dead(entry) and 0 or 1
     if heard > 0 and not permits and not list.writer and not list.lines[1] then
@@ -241,7 +244,7 @@ end
 -- Has the first waiter let its turn go by? Readers are admitted together, so paused ones delay nobody.
 local function is_overdue(list, first)
   local permits = permits_of(first)
-  if permits then return permits > 0 and not list.passed and not backlog(list) and vacancy(list, permits) end
+  if permits then return permits > 0 and not list.passed and not backlog(list) and vacancy(list, first) end
   return not list.writer and not list.lines[1]
 end
 
@@ -252,7 +255,8 @@ local operations = {}
 local function refusal(list, mode, line, own, may_move)
   local left, who = describe(list, line)
   if not may_move or mode == 'r' or list.writer or is_full(list, own) then return {0, left, MOST_LINES, MOST_LINES, who} end
-  return {0, left, free_permit(list, mode + 1, own), free_permit(list, 0, own), who}
+  local above, lowest = free_permits(list, mode + 1, own)
+  return {0, left, above, lowest, who}
 end
 
 -- Adds the token's line. entry: the caller's queue entry; "" if it has none; "*" to ignore the queue and reservations.
@@ -416,7 +420,7 @@ function operations.wait(entry, _, _, waited, queue_ms, due, _, former)
   if former then redis.call('ZREM', queue, former) end
   local reserved = find(list, own) or former and remove(list, reservation_of(former))
   local first
-  if not reserved and (redis.call('EXISTS', queue) == 1 or not vacancy(list, permits)) then
+  if not reserved and (redis.call('EXISTS', queue) == 1 or not vacancy(list, entry)) then
     local time = redis.call('TIME')
     redis.call('ZADD', queue, 'NX', string.format('%.0f', time[1] * 1000000 + time[2] - waited), entry)
     if redis.call('PTTL', queue) < tonumber(queue_ms) then redis.call('PEXPIRE', queue, queue_ms) end
@@ -426,7 +430,7 @@ function operations.wait(entry, _, _, waited, queue_ms, due, _, former)
     first = admit(list, entry)
     reserved = find(list, own)
   end
-  local mode = reserved and reserved.mode or not first and vacancy(list, permits)
+  local mode = reserved and reserved.mode or not first and vacancy(list, entry)
   if mode then
     redis.call('ZREM', queue, entry)
     put(list, own, mode, string.match(entry, '\n(%d+)'))
@@ -434,7 +438,7 @@ function operations.wait(entry, _, _, waited, queue_ms, due, _, former)
     return {2, tonumber(mode) or 0}
   end
   store(list)
-  local left, who = describe(list, not vacancy(list, permits) and first_to_end(list, permits) or backlog(list))
+  local left, who = describe(list, not vacancy(list, entry) and first_to_end(list, permits) or backlog(list))
   return {0, left, redis.call('ZRANK', queue, entry) or 0, who}
 end
 
