@@ -461,17 +461,16 @@ static bool greet(struct rli_node *node)
     struct rli_greeting *greeting = &node->conn.greeting;
     struct rli_command command;
 
-    /* A connect callback may have chosen either protocol. */
     if (node->role == RLI_ROLE_SOURCE)
         rli_greeting_plan_login(greeting, node->url);
     else
-        rli_greeting_plan(greeting, node->url, node->env,
-                          (node->env->queue || (node->env->connector && !node->env->proxy)) && !node->mute);
+        rli_greeting_plan(greeting, node->url, node->env, !node->env->proxy && !node->mute);
     if (node->named_id)
         rli_greeting_plan_identity(greeting, node->named_id, !node->has_epoch, node->target);
     node->conn.hushed = node->mute;
     node->mute = false;
-    if (greeting->hello || node->env->connector)
+    /* A connect callback may have chosen either protocol. */
+    if ((greeting->hello && greeting->wants_resp3) || node->env->connector)
         rli_codec_speak_resp3(node->conn.codec);
     for (uint32_t i = 0; i < greeting->count; i++) {
         rli_greeting_command(greeting, i, node->url, node->env, node->canary_key, &command);

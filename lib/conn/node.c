@@ -400,8 +400,8 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
     if (reply->type == RLI_ERROR || node->loading_since != RLI_NEVER)
         rli_node_notice_misplaced(node, reply, now);
     node->backoff_until = RLI_GONE;
-    if (node->needed &&
-        now >= request->deadline) { /* The server may be overloaded, and a new connection would add to that (FC5). */
+    /* A server that answers late may be overloaded, and a new connection would add to that (FC5). */
+    if (node->needed && now >= request->deadline) {
         node->env->late_answers++;
     } else {
         node->backoff = 0;

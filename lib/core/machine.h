@@ -116,7 +116,7 @@ struct rli_input {
     uint32_t mute;         /* ... but could not wake us */
     uint32_t congested;    /* nodes whose connection has no room for another request of an acquisition ... */
     uint32_t unusable;     /* ... or would refuse it at once; both are 0 if no connection is near its limit */
-    uint32_t late_answers; /* how many this client has had, from any server */
+    uint32_t late_answers; /* how many this client has had from nodes that it needs */
     bool backlog;          /* other acquisitions wait for room on these connections */
     bool behind;           /* others of this client wait for the lock, too, and stand before us */
     bool busy_ahead;       /* ... the first of whom has found it busy */

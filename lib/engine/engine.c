@@ -96,7 +96,7 @@ static void choose_scripts(struct rli_env *env)
         rli_env_preload(env, fence);
     if (env->queue)
         rli_env_preload(env, queue);
-    env->preload[RLI_SCRIPT_GRANT_EACH] = env->fence && env->queue && env->terms.nodes == 1; /* The queue brings HELLO. */
+    env->preload[RLI_SCRIPT_GRANT_EACH] = env->fence && env->terms.nodes == 1;
 }
 
 bool rli_engine_init(struct rli_engine *engine, struct rli_env *env, const struct rli_url *urls, uint32_t renew_batch)

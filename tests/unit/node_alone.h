@@ -20,7 +20,9 @@
 #define RELEASE(name) "EVALSHA #release 1 " name " t"
 #define CONFIRM(name) "EVALSHA #confirm 2 " name " c t 0 86400000"
 #define MINT(name) "EVALSHA #mint 2 " name " c 86400000"
-#define GREETING "CLIENT SETNAME redlatch", "CLIENT INFO", "SCRIPT LOAD @release", "SCRIPT LOAD @extend"
+#define AFTER_HELLO "CLIENT SETNAME redlatch", "CLIENT INFO", "SCRIPT LOAD @release", "SCRIPT LOAD @extend"
+#define GREETING "HELLO 2", AFTER_HELLO
+#define NO_HELLO "-ERR unknown command\r\n"
 #define KILL(id) "CLIENT KILL ID " id " ADDR 10.0.0.9:" id
 
 struct rli_round { /* one request, and what became of it */
@@ -406,6 +408,8 @@ static inline void greet_back(int id)
     int length = snprintf(info, sizeof info, "id=%d addr=10.0.0.9:%d laddr=10.0.0.1:6379 fd=8 name=redlatch user=default", id, id);
 
     snprintf(bytes, sizeof bytes, "+OK\r\n$%d\r\n%s\r\n$3\r\nsha\r\n$3\r\nsha\r\n", length, info);
+    if (alone.node.conn.greeting.hello)
+        receive(NO_HELLO);
     receive(bytes);
 }
 

@@ -89,7 +89,7 @@ static struct trial trial_of(const char *what, const ts_step *script)
     return t;
 }
 
-/* As the only node, and greeted without HELLO: what is noise in RESP2 may be an answer in RESP3. `answers`: something comes of each request, so that no
+/* As the only node, and greeted with HELLO 2: what is noise in RESP2 may be an answer in RESP3. `answers`: something comes of each request, so that no
  * time has to run out, however busy the machine is. */
 static void alone(struct trial *t, bool answers)
 {
@@ -558,7 +558,8 @@ static void answer_too_many(void **state)
 static void answer_before_the_request(void **state)
 {
     (void)state;
-    static const ts_step script[] = {TS_EXPECT("CLIENT SETNAME"),
+    static const ts_step script[] = {TS_SERVE_UNTIL("CLIENT SETNAME"),
+                                     TS_EXPECT("CLIENT SETNAME"),
                                      TS_EXPECT("CLIENT INFO"),
                                      TS_EXPECT("SCRIPT LOAD"),
                                      TS_EXPECT("SCRIPT LOAD"),
@@ -627,7 +628,8 @@ static void trickle_too_slow(void **state)
 static void trickle_in_time(void **state)
 {
     (void)state;
-    static const ts_step slow[] = {TS_EXPECT("CLIENT SETNAME"),
+    static const ts_step slow[] = {TS_SERVE_UNTIL("CLIENT SETNAME"),
+                                   TS_EXPECT("CLIENT SETNAME"),
                                    TS_EXPECT("CLIENT INFO"),
                                    TS_EXPECT("SCRIPT LOAD"),
                                    TS_EXPECT("SCRIPT LOAD"),
@@ -748,9 +750,10 @@ static size_t whole_dialogue(char *bytes, size_t size, size_t *ret_greeting)
 }
 
 /* The first `cut` bytes of the dialogue, then the end of the stream or a reset. */
-static void write_cut(ts_step script[10], const char *bytes, size_t greeting, size_t cut, bool reset)
+static void write_cut(ts_step script[11], const char *bytes, size_t greeting, size_t cut, bool reset)
 {
     ts_step *at = script;
+    *at++ = (ts_step)TS_SERVE_UNTIL("CLIENT SETNAME");
     *at++ = (ts_step)TS_EXPECT("CLIENT SETNAME");
     *at++ = (ts_step)TS_EXPECT("CLIENT INFO");
     *at++ = (ts_step)TS_EXPECT("SCRIPT LOAD");
@@ -773,7 +776,7 @@ static void cut_at_every_byte(void **state)
     for (size_t i = 0; i <= 2 * len + 1; i++) {
         size_t cut = i / 2;
         bool reset = i % 2;
-        ts_step script[10];
+        ts_step script[11];
         char what[64];
         snprintf(what, sizeof what, "%s after %zu bytes of %zu", reset ? "RST" : "FIN", cut, len);
         write_cut(script, bytes, greeting, cut, reset);
@@ -794,7 +797,7 @@ static void cut_among_honest_ones(void **state)
     char bytes[512];
     size_t greeting, len = whole_dialogue(bytes, sizeof bytes, &greeting);
     for (size_t cut = 0; cut <= len; cut++) {
-        ts_step script[10];
+        ts_step script[11];
         write_cut(script, bytes, greeting, cut, cut % 2);
         struct trial t = trial_of("cut", script);
         among_others(&t, RL_QUEUE_OFF);
@@ -838,7 +841,7 @@ static void ends_between_commands(void **state)
         {TS_CLOSE, TS_END},
         {TS_RESET, TS_END},
         {TS_SHUT_WRITE, TS_READ_TO_END, TS_END},
-        {TS_EXPECT("CLIENT SETNAME"), TS_RESET, TS_END},
+        {TS_SERVE_UNTIL("CLIENT SETNAME"), TS_EXPECT("CLIENT SETNAME"), TS_RESET, TS_END},
         {TS_HANDSHAKE, TS_CLOSE, TS_END},
         {TS_HANDSHAKE, TS_RESET, TS_END},
         {TS_HANDSHAKE, TS_SHUT_WRITE, TS_READ_TO_END, TS_END},

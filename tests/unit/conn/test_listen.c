@@ -20,7 +20,7 @@ static void begin_greeting(void)
     ask(RLI_EXTEND, "hello", 250 * MS);
     alone.node.want = 0;
     rli_node_connected(&alone.node, fake.now);
-    expect_sent("HELLO 3", GREETING);
+    expect_sent("HELLO 3", AFTER_HELLO);
 }
 
 static void begin_listener(void)
@@ -114,7 +114,7 @@ static void a_server_is_told_what_library_this_is(void **state)
             ask(RLI_EXTEND, "hello", 250 * MS);
             alone.node.want = 0;
             rli_node_connected(&alone.node, fake.now);
-            expect_sent("HELLO 3", GREETING);
+            expect_sent("HELLO 3", AFTER_HELLO);
         }
         end();
     }
@@ -181,6 +181,16 @@ static void without_resp3_there_is_no_channel(void **state)
     end();
 }
 
+static void connect_without_hello(int id)
+{
+    expect_state(RLI_NODE_CONNECTING);
+    alone.node.want = 0;
+    rli_node_connected(&alone.node, fake.now);
+    expect_sent(AFTER_HELLO);
+    greet_back(id);
+    expect_state(RLI_NODE_READY);
+}
+
 /* A proxy ends the connection at a command that it does not know: the next one does without, and nobody notices. */
 static void hello_may_end_the_connection(void **state)
 {
@@ -192,7 +202,7 @@ static void hello_may_end_the_connection(void **state)
         else
             rli_node_ended(&alone.node, 0, fake.now);
         expect_log("");
-        connect_as(7);
+        connect_without_hello(7);
         assert_null(rli_node_channel(&alone.node));
         expect_sent(EXTEND("hello"));
         receive(":1\r\n");
@@ -200,7 +210,7 @@ static void hello_may_end_the_connection(void **state)
         rli_node_ended(&alone.node, 0, fake.now);
         ask(RLI_EXTEND, "x", 250 * MS); /* it may have been the server that ended: HELLO is tried again */
         rli_node_connected(&alone.node, fake.now);
-        expect_sent("HELLO 3", GREETING);
+        expect_sent("HELLO 3", AFTER_HELLO);
         end();
     }
 }
@@ -213,7 +223,7 @@ static void pass_silent_hello(void)
     forget_log();
     fake.now += 10000 * MS; /* its back-off */
     ask(RLI_EXTEND, "x", 250 * MS);
-    connect_as(7);
+    connect_without_hello(7);
     expect_sent(EXTEND("x"));
     receive(":1\r\n");
     expect_log("x:1");
@@ -226,7 +236,7 @@ static void ask_for_greeting(void)
     ask(RLI_EXTEND, "hello", 250 * MS);
     alone.node.want = 0;
     rli_node_connected(&alone.node, fake.now);
-    expect_sent("HELLO 3", GREETING);
+    expect_sent("HELLO 3", AFTER_HELLO);
 }
 
 static void expect_hello_again_after(int64_t ms)
@@ -254,6 +264,22 @@ static void hello_may_never_be_answered(void **state)
         pass_silent_hello();
         expect_hello_again_after(lasts);
     }
+    end();
+}
+
+/* FC5 */
+static void a_late_answer_keeps_the_connection_without_hello(void **state)
+{
+    (void)state;
+    begin_greeting();
+    pass_silent_hello();
+    alone.node.needed = true;
+    fake.now += 500 * MS;
+    ask(RLI_EXTEND, "y", 250 * MS);
+    expect_sent(EXTEND("y"));
+    fake.now += 250 * MS;
+    receive(":1\r\n");
+    expect_state(RLI_NODE_READY);
     end();
 }
 
@@ -328,7 +354,7 @@ static void subscribe_may_be_answered_in_resp2(void **state)
     ask(RLI_EXTEND, "x", 250 * MS);
     fake.now += 100 * MS;
     rli_node_call(&alone.node, fake.now);
-    connect_as(8);
+    connect_without_hello(8);
     end();
 }
 
@@ -347,7 +373,7 @@ static void the_end_of_the_connection_is_told(void **state)
     assert_null(rli_node_channel(&alone.node));
     wait_for("c");
     rli_node_connected(&alone.node, fake.now);
-    expect_sent("HELLO 3", GREETING);
+    expect_sent("HELLO 3", AFTER_HELLO);
     receive(HELLO_ANSWER "+OK\r\n" REST_OF_GREETING);
     char again[64];
     snprintf(again, sizeof again, "SUBSCRIBE %s", rli_node_channel(&alone.node));
@@ -432,6 +458,7 @@ int main(void)
         cmocka_unit_test(a_connection_that_is_given_up_is_deaf),
         cmocka_unit_test(what_does_not_belong_there_ends_the_connection),
         cmocka_unit_test(hello_may_never_be_answered),
+        cmocka_unit_test(a_late_answer_keeps_the_connection_without_hello),
         cmocka_unit_test(each_stall_is_forgotten_at_once),
         cmocka_unit_test(another_user_may_subscribe),
         cmocka_unit_test(without_a_queue_nothing_changes),

@@ -26,10 +26,11 @@ static void the_handshake_is_one_write(void **state)
             const char *auth = next_command(&alone.node, fake.now);
             assert_string_equal(auth, i % 3 == 2 ? "AUTH bob pw" : "AUTH pw");
         }
+        assert_string_equal(next_command(&alone.node, fake.now), "HELLO 2");
         if (i >= 3)
             assert_string_equal(next_command(&alone.node, fake.now), "SELECT 12");
-        expect_sent(GREETING);
-        const char *answers = "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n";
+        expect_sent(AFTER_HELLO);
+        const char *answers = "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n";
         receive(answers + 5 * (2 - (i % 3 != 0) - (i >= 3)));
         expect_state(RLI_NODE_READY);
         expect_sent(SET("a"));
@@ -41,7 +42,7 @@ static void the_handshake_is_one_write(void **state)
 /* S4.1 and design 2: what is asked meanwhile waits, and goes out in order once the last answer of the handshake is there. */
 static void requests_wait_for_the_handshake_in_order(void **state)
 {
-    static const char answers[] = "+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n$3\r\nsha\r\n$3\r\nsha\r\n";
+    static const char answers[] = NO_HELLO "+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n$3\r\nsha\r\n$3\r\nsha\r\n";
     (void)state;
     begin();
     ask(RLI_SET, "a", 250 * MS);
@@ -73,7 +74,7 @@ static void begin_greeting(void)
     ask(RLI_SET, "a", 250 * MS);
     ask(RLI_RELEASE, "b", 250 * MS);
     rli_node_connected(&alone.node, fake.now);
-    expect_sent("AUTH bob pw", "SELECT 3", GREETING);
+    expect_sent("AUTH bob pw", "HELLO 2", "SELECT 3", AFTER_HELLO);
     alone.node.want = 0;
 }
 
@@ -86,10 +87,11 @@ static void failing_auth_or_select_ends_it(void **state)
         {"-WRONGPASS invalid\r\n", "error,denied,\"WRONGPASS invalid\""},
         {"-ERR Client sent AUTH, but no password is set\r\n", "error,denied,\"ERR Client sent AUTH, but no password is set\""},
         {"-ERR max number of clients reached\r\n", "error,\"ERR max number of clients reached\""},
-        {"+OK\r\n-ERR DB index is out of range\r\n", "error,\"ERR DB index is out of range\""},
-        {"+OK\r\n-NOPERM this user\r\n", "error,denied,\"NOPERM this user\""},
+        {"+OK\r\n" NO_HELLO "-ERR DB index is out of range\r\n", "error,\"ERR DB index is out of range\""},
+        {"+OK\r\n" NO_HELLO "-NOPERM this user\r\n", "error,denied,\"NOPERM this user\""},
         /* S9.2: servers that repeat what they do not understand */
-        {"+OK\r\n-ERR unknown command `SELECT`, with args beginning with: `3`, \r\n", "error,\"ERR unknown command `SELECT`\""},
+        {"+OK\r\n" NO_HELLO "-ERR unknown command `SELECT`, with args beginning with: `3`, \r\n",
+         "error,\"ERR unknown command `SELECT`\""},
         {"-ERR unknown command `AUTH`, with args beginning with: `bob`, `pw`, \r\n", "error,denied,\"ERR unknown command `AUTH`\""},
     };
     (void)state;
@@ -111,9 +113,9 @@ static void failing_auth_or_select_ends_it(void **state)
 static void other_failures_do_not(void **state)
 {
     (void)state;
-    for (int failing = 2; failing < 6; failing++) {
+    for (int failing = 3; failing < 7; failing++) {
         begin_greeting();
-        for (int i = 0; i < 6; i++)
+        for (int i = 0; i < 7; i++)
             receive(i == failing ? "-NOPERM this user has no permissions\r\n" : "+OK\r\n");
         expect_state(RLI_NODE_READY);
         expect_sent(SET("a"), RELEASE("b"));
@@ -147,9 +149,10 @@ static void a_server_that_is_full_ends_it(void **state)
 /* Nothing was asked yet: whoever waited may be sure that it did not act (no "unknown"). */
 static void the_stream_may_end_anywhere_in_the_handshake(void **state)
 {
-    static const char answers[] = "+OK\r\n+OK\r\n+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n+OK\r\n+OK\r\n";
+    static const char answers[] = "+OK\r\n" NO_HELLO "+OK\r\n+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n+OK\r\n+OK\r\n";
     (void)state;
-    for (size_t length = 0; length < sizeof answers - 1; length++) {
+    /* An end before the answer to HELLO leads to a connection without it: test_listen.c. */
+    for (size_t length = strlen("+OK\r\n" NO_HELLO); length < sizeof answers - 1; length++) {
         begin_greeting();
         rli_node_received(&alone.node, answers, length, fake.now);
         expect_state(RLI_NODE_GREETING);
@@ -168,6 +171,7 @@ static void what_is_no_redis_ends_the_handshake(void **state)
     (void)state;
     for (int i = 0; i < 3; i++) {
         begin_greeting();
+        receive("+OK\r\n" NO_HELLO);
         receive(streams[i]);
         expect_log("a!error,\"not a Redis server's answer\" b!error,\"not a Redis server's answer\"");
         expect_state(RLI_NODE_OFF);
@@ -185,7 +189,7 @@ static void an_answer_too_many_after_the_handshake(void **state)
     rli_node_connected(&alone.node, fake.now);
     rli_node_withdraw(&alone.node, &a->request);
     expect_want(RLI_WANT_CONNECT);
-    receive("+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+    receive(NO_HELLO "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
     expect_state(RLI_NODE_OFF);
     expect_want(RLI_WANT_CLOSE);
     expect_log("");
@@ -213,7 +217,7 @@ static void the_own_id_is_learned_whole_or_not_at_all(void **state)
         bool last = i == sizeof infos / sizeof *infos;
         if (last)
             snprintf(info, sizeof info, "id=9 addr=%0300d", 1);
-        snprintf(bytes, sizeof bytes, "+OK\r\n$%zu\r\n%s\r\n+OK\r\n+OK\r\n", strlen(last ? info : infos[i].info),
+        snprintf(bytes, sizeof bytes, NO_HELLO "+OK\r\n$%zu\r\n%s\r\n+OK\r\n+OK\r\n", strlen(last ? info : infos[i].info),
                  last ? info : infos[i].info);
         begin();
         ask(RLI_SET, "a", 250 * MS);
@@ -578,6 +582,39 @@ static void a_needed_node_gets_longer_after_each_timeout(void **state)
     end();
 }
 
+/* FC5: the process was held up during a handshake that has more time anyway. */
+static void a_resumed_handshake_keeps_its_longer_time(void **state)
+{
+    (void)state;
+    begin();
+    alone.node.needed = true;
+    ask(RLI_EXTEND, "a", 10000 * MS);
+    rli_node_connected(&alone.node, fake.now);
+    expect_tick_in(250 * MS);
+    ask(RLI_EXTEND, "a", 10000 * MS);
+    rli_node_connected(&alone.node, fake.now);
+    rli_node_resumed(&alone.node, fake.now);
+    expect_tick_in(350 * MS);
+    end();
+}
+
+/* FC5 */
+static void a_slow_handshake_is_a_late_answer(void **state)
+{
+    (void)state;
+    for (int late = 0; late < 2; late++) {
+        begin();
+        alone.node.needed = true;
+        ask(RLI_EXTEND, "a", 10000 * MS);
+        rli_node_connected(&alone.node, fake.now);
+        fake.now += 250 * MS + late;
+        greet_back(7);
+        expect_state(RLI_NODE_READY);
+        assert_int_equal(alone.env.late_answers, late);
+        end();
+    }
+}
+
 /* FC5 */
 static void only_an_answer_in_time_ends_the_back_off(void **state)
 {
@@ -738,6 +775,7 @@ static void the_address_that_worked_comes_first(void **state)
     rli_node_resolved(&alone.node, 3, NULL, fake.now);
     assert_int_equal(tried(), 2);
     rli_node_connected(&alone.node, fake.now);
+    receive(NO_HELLO);
     rli_node_ended(&alone.node, ECONNRESET, fake.now); /* in the handshake: the next, in turn */
     expect_state(RLI_NODE_CONNECTING);
     assert_int_equal(tried(), 4);
@@ -1091,7 +1129,7 @@ static void memory_may_be_short_anywhere(void **state)
         rli_node_connected(&alone.node, fake.now);
         if (alone.node.state == RLI_NODE_GREETING) {
             expect_sent(GREETING);
-            receive("+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+            receive(NO_HELLO "+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
         }
         calls = fake.calls - calls;
         fake.fail_at = 0;
@@ -1157,6 +1195,8 @@ int main(void)
         cmocka_unit_test(time_is_granted_again_for_the_handshake),
         cmocka_unit_test(a_needed_node_is_given_up_soon),
         cmocka_unit_test(a_needed_node_gets_longer_after_each_timeout),
+        cmocka_unit_test(a_resumed_handshake_keeps_its_longer_time),
+        cmocka_unit_test(a_slow_handshake_is_a_late_answer),
         cmocka_unit_test(only_an_answer_in_time_ends_the_back_off),
         cmocka_unit_test(a_misplaced_server_is_left),
         cmocka_unit_test(a_server_that_loads_for_long_is_left),

@@ -321,7 +321,7 @@ static void without_kill_the_node_is_blind(void **state)
     ask(RLI_SET, "a", 250 * MS);
     rli_node_connected(&alone.node, fake.now);
     expect_sent(GREETING);
-    receive("+OK\r\n-ERR unknown subcommand\r\n+OK\r\n+OK\r\n");
+    receive(NO_HELLO "+OK\r\n-ERR unknown subcommand\r\n+OK\r\n+OK\r\n");
     stream_ends();
     forget_log();
     ask(RLI_RELEASE, "b", 250 * MS);
@@ -340,7 +340,7 @@ static void the_id_is_learned_anew(void **state)
     ask(RLI_SET, "a", 250 * MS);
     rli_node_connected(&alone.node, fake.now);
     expect_sent(GREETING);
-    receive("+OK\r\n-ERR unknown subcommand\r\n+OK\r\n+OK\r\n");
+    receive(NO_HELLO "+OK\r\n-ERR unknown subcommand\r\n+OK\r\n+OK\r\n");
     expect_sent(SET("a"));
     stream_ends();
     ask(RLI_RELEASE, "b", 250 * MS);

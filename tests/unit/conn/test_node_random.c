@@ -150,9 +150,11 @@ static bool serve(void)
     check(size > 0 && ts_resp_words(w.up, (size_t)size, &words));
     if (one_in(200))
         reply("!\r\n"); /* whatever it then does */
-    if (w.commands++ < 4) {
+    if (w.commands++ == 0)
+        w.commands += !ts_resp_is(&words, "HELLO");
+    if (w.commands <= 5) {
         int length = snprintf(info, sizeof info, "id=%d addr=10.0.0.9:%d", w.id, w.id);
-        if (w.commands == 2)
+        if (w.commands == 3)
             reply("$%d\r\n%s\r\n", length, info);
         else
             reply("+OK\r\n");
