@@ -661,7 +661,7 @@ static void many_paused_waiters_are_dropped_together(void **state)
     rl_client_free(client);
 }
 
-/* The queue's server reserves permit 0, which the others have given to somebody else. */
+/* Every other time, the queue's server reserves permit 0, which the others have given to somebody else. */
 static void a_reserved_permit_is_taken_elsewhere(void **state)
 {
     int keeper = queue_server();
@@ -670,14 +670,35 @@ static void a_reserved_permit_is_taken_elsewhere(void **state)
     (void)state;
     put_line(p.at[(keeper + 1) % 3], "0", 'a');
     put_line(p.at[(keeper + 2) % 3], "0", 'a');
-    rl_lock *lock = hold_in(client, 2, LONG);
-    ts_equal(rl_lock_permit(lock), 1);
-    settle(client);
-    assert_false(value_has(p.at[keeper], "~"));
-    ts_equal(try_in(client, 2), RL_BUSY);
-    settle(client);
-    assert_false(value_has(p.at[keeper], "~"));
-    ts_equal(rl_release(lock), RL_OK);
+    for (int i = 0; i < 20; i++) {
+        rl_lock *lock = hold_in(client, 2, LONG);
+        ts_equal(rl_lock_permit(lock), 1);
+        settle(client);
+        assert_false(value_has(p.at[keeper], "~"));
+        ts_equal(try_in(client, 2), RL_BUSY);
+        settle(client);
+        assert_false(value_has(p.at[keeper], "~"));
+        ts_equal(rl_release(lock), RL_OK);
+    }
+    rl_client_free(client);
+}
+
+/* An acquisition takes four scripts, and at least eight if it has to move on from its reserved permit. */
+static void a_permit_that_is_taken_elsewhere_is_not_offered_to_all(void **state)
+{
+    enum { HOLDERS = 40 };
+    int keeper = queue_server();
+    rl_client *client = connected(3);
+    rl_lock *locks[HOLDERS];
+
+    (void)state;
+    put_line(p.at[(keeper + 1) % 3], "0", 'a');
+    put_line(p.at[(keeper + 2) % 3], "0", 'a');
+    reset_counts();
+    for (int i = 0; i < HOLDERS; i++)
+        locks[i] = hold_in(client, 1000, LONG);
+    ts_between(scripts_run(), 3 * HOLDERS, 6 * HOLDERS);
+    release_all(locks, HOLDERS);
     rl_client_free(client);
 }
 
@@ -1244,6 +1265,7 @@ int main(void)
         REAL_TEST(a_killed_writer_keeps_no_reader_out),
         REAL_TEST(many_paused_waiters_are_dropped_together),
         REAL_TEST(a_reserved_permit_is_taken_elsewhere),
+        REAL_TEST(a_permit_that_is_taken_elsewhere_is_not_offered_to_all),
         REAL_TEST(a_stale_holder_on_the_queue_server_blocks_nobody),
         REAL_TEST(lines_are_reclaimed_after_a_restart),
         REAL_TEST(no_line_is_reclaimed_after_another_client_came_first),

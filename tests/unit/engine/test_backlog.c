@@ -85,6 +85,34 @@ static void a_request_without_time_is_not_sent(void **state)
     end_fillers();
 }
 
+/* FC5: the server answers every attempt 50 ms too late. Without longer pauses there would be 45 attempts or more. */
+static void a_waiter_spares_a_server_that_answers_late(void **state)
+{
+    int attempts = 0;
+
+    (void)state;
+    begin_connected(1);
+    net.servers[0].mute = true;
+    struct rli_op *op = start_acquire("a", TTL, 20000);
+
+    while (!is_over(op)) {
+        if (node_of(0)->owed.first) {
+            attempts++;
+            pass(300 * MS);
+            net.servers[0].mute = false;
+            pass(0);
+            net.servers[0].mute = true;
+            forget_logs();
+        }
+        pass(MS);
+    }
+    assert_in_range(attempts, 5, 25);
+    assert_int_equal(take(op, NULL), RL_E_NO_QUORUM);
+    net.servers[0].mute = false;
+    pass(0);
+    end();
+}
+
 /* A server that turns out to be late refuses at once, so its backlog does not wait for its deadlines. */
 static void a_silent_server_ends_the_backlog(void **state)
 {
@@ -254,6 +282,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(validity_counts_from_the_sending),
         cmocka_unit_test(a_request_without_time_is_not_sent),
+        cmocka_unit_test(a_waiter_spares_a_server_that_answers_late),
         cmocka_unit_test(a_silent_server_ends_the_backlog),
         cmocka_unit_test(a_slow_minority_is_left_out),
         cmocka_unit_test(the_server_of_a_reservation_is_not_left_out),
