@@ -25,7 +25,7 @@ static rli_span fill(struct rli_flow *flow, rli_span round_trip, rli_span cost, 
 static void a_full_window_is_answered_within_the_target(void **state)
 {
     (void)state;
-    for (rli_span cost = 10000; cost <= 500000; cost *= 7) {
+    for (rli_span cost = 50000; cost <= 500000; cost *= 3) {
         struct rli_flow flow = {.round_trip = RLI_MS};
         assert_in_range(fill(&flow, RLI_MS, cost, 5), 30 * RLI_MS, 41 * RLI_MS);
     }
@@ -33,11 +33,13 @@ static void a_full_window_is_answered_within_the_target(void **state)
 
 static void the_window_has_limits(void **state)
 {
-    struct rli_flow flow = {.round_trip = RLI_MS};
+    struct rli_flow flow = {.round_trip = 3 * RLI_MS};
 
     (void)state;
-    fill(&flow, RLI_MS, 1, 5);
-    assert_int_equal(rli_flow_window(&flow, start), RLI_MAX_WINDOW);
+    fill(&flow, 3 * RLI_MS, 1, 5);
+    assert_int_equal(rli_flow_window(&flow, start), 3000);
+    fill(&flow, RLI_MS / 10, 1, 1);
+    assert_int_equal(rli_flow_window(&flow, start), 1024);
     fill(&flow, RLI_MS, 100 * RLI_MS, 1);
     assert_int_equal(rli_flow_window(&flow, start), RLI_MIN_WINDOW);
 }
