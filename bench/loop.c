@@ -145,7 +145,8 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
     if (outstanding == 256 || outstanding == 1024) {
         report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, NO_GATE, rate.median,
                     "%d outstanding, %d server%s: throughput, by epoll by hand", outstanding, count, count == 1 ? "" : "s");
-        report_goal(report, "P6", AT_LEAST, 0.97, count == 1 ? 0.90 : NO_GATE, bare.median, "the same with bare options");
+        report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, count == 1 ? 1.15 : NO_GATE, bare.median,
+                    "the same with bare options");
     }
     if (extra && outstanding > 1) {
         struct spread fenced = rate_ratio(comparison, extra, RAW);

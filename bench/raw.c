@@ -88,11 +88,24 @@ static struct check check_of(const char *canary_key)
     return check;
 }
 
-/* As the library does on a single server: the counter lasts a day and needs no grain to agree with others. */
-static struct command fenced_command(void)
+/* The library takes the shorter script on a server that has CLIENT INFO. */
+static const struct rli_script *grant_script(const struct address *address)
 {
-    return command_of(9, (const char *const[]){"EVALSHA", rli_scripts[RLI_SCRIPT_GRANT].sha1, "2", RAW_KEY, "{" RAW_KEY "}:fence",
-                                               token, ttl, "86400000", "1"});
+    redisContext *context = connect_to(address);
+    redisReply *reply = redisCommand(context, "CLIENT INFO");
+    bool is_direct = reply && reply->type == REDIS_REPLY_STRING;
+
+    freeReplyObject(reply);
+    redisFree(context);
+    return &rli_scripts[is_direct ? RLI_SCRIPT_GRANT_EACH : RLI_SCRIPT_GRANT];
+}
+
+/* As the library does on a single server: the counter lasts a day and needs no grain to agree with others. */
+static struct command fenced_command(const struct rli_script *script)
+{
+    return command_of(
+        script == &rli_scripts[RLI_SCRIPT_GRANT] ? 9 : 8,
+        (const char *const[]){"EVALSHA", script->sha1, "2", RAW_KEY, "{" RAW_KEY "}:fence", token, ttl, "86400000", "1"});
 }
 
 bool is_ok(const redisReply *reply)
@@ -179,11 +192,12 @@ raw_blocking *raw_blocking_new_fenced(const struct address *address)
 {
     raw_blocking *raw = raw_blocking_new(address, RAW_KEY);
     char sha[SHA_LENGTH + 1];
-    load_script(address, rli_scripts[RLI_SCRIPT_GRANT].text, sha);
+    const struct rli_script *grant = grant_script(address);
+    load_script(address, grant->text, sha);
     load_script(address, rli_scripts[RLI_SCRIPT_RELEASE].text, raw->sha); /* release_command points to it */
-    if (strcmp(sha, rli_scripts[RLI_SCRIPT_GRANT].sha1))
+    if (strcmp(sha, grant->sha1))
         die("raw client: another script than the library's");
-    raw->acquire = fenced_command();
+    raw->acquire = fenced_command(grant);
     raw->granted = is_fence;
     return raw;
 }
