@@ -125,9 +125,10 @@ static void check_step(struct rli_op *op, rli_instant now, struct rli_input *in,
     if (out->kind == RLI_SET && op->lock->mode)
         out->kind = RLI_GRANT;
     if (out->kind == RLI_EXTEND)
-        op->lock->ttl += 1000 * RLI_MS;            /* so that there is something to extend */
-    op->whole_script = out->kind == RLI_RELEASE;   /* both ways to run a script are tried */
-    op->native = op->whole_script ? out->send : 0; /* The probe has no queue, so the command only gets its trial. */
+        op->lock->ttl += 1000 * RLI_MS;          /* so that there is something to extend */
+    op->whole_script = out->kind == RLI_RELEASE; /* both ways to run a script are tried */
+    /* The probe has no queue, so the command only gets its trial. A client without queues never uses it. */
+    op->native = op->whole_script && op->engine->env->queue ? out->send : 0;
 }
 
 static const struct rli_op_class check_class = {.type = RLI_OP_CHECK, .step = check_step, .sent = ask_aside};

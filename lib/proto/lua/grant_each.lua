@@ -38,6 +38,8 @@ for i = 1, count do
     else
       answer = grant_again(i, previous)
     end
+  elseif answer and string.find(answer.err, 'OOM', 1, true) and try('EXISTS', keys[i]) == 1 then
+    answer = false -- A full server refuses the SET even if the lock is held.
   end
   if not answers then return answer end
   answers[i] = answer == stamp and stamp or tonumber(answer) or answer and -1 or 0

@@ -213,6 +213,23 @@ static void each_grant_obeys_its_counter(void **state)
     rl_async_free(async);
 }
 
+static void a_held_lock_is_busy_on_a_full_server(void **state)
+{
+    ts_server *server = ts_server_start_with(&(ts_server_options){0});
+
+    (void)state;
+    begin(server, ts_server_url(server), "a", false);
+    ts_set_px(server, calls[0].key, "theirs", LONG);
+    ts_command(server, "CONFIG SET maxmemory 1");
+    for (int count = 1; count <= FEW; count += FEW - 1) {
+        acquire(count);
+        ts_equal(calls[0].status, RL_BUSY);
+    }
+    ts_check(calls[1].status == RL_E_NO_QUORUM && strstr(calls[1].text, "OOM"), "%s", calls[1].text);
+    rl_async_free(async);
+    ts_server_stop(server);
+}
+
 /* A machine that loses its clock starts in 1970 or 2000, when the time in microseconds had fewer digits. */
 static void a_clock_with_fewer_digits_lowers_no_token(void **state)
 {
@@ -327,6 +344,7 @@ int main(void)
         REAL_TEST(each_release_has_its_own_result),
         REAL_TEST(one_exception_is_noticed),
         REAL_TEST(each_grant_obeys_its_counter),
+        REAL_TEST(a_held_lock_is_busy_on_a_full_server),
         REAL_TEST(a_refused_batch_is_sent_singly),
         REAL_TEST(a_reply_of_another_shape_grants_nothing),
         REAL_TEST(no_batch_goes_to_a_proxy),

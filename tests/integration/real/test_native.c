@@ -157,6 +157,20 @@ static ts_proxy *pretend(void)
     return proxy;
 }
 
+static void a_client_without_a_queue_is_not_told_of_the_command(void **state)
+{
+    ts_proxy *proxy = pretend();
+    rl_options options = options_with(SOON, 300);
+
+    (void)state;
+    ts_proxy_answer(proxy, "DELEX", -1, "-NOPERM this user has no permissions to run the 'delex' command\r\n");
+    options.queue = RL_QUEUE_OFF;
+    rl_client *client = client_with(ts_proxy_url(proxy), &options);
+    ts_check(!is_noted(client), "a note on a command that is not used");
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
 /* A managed service may report the version without having the command. */
 static void an_unknown_command_is_tried_once(void **state)
 {
@@ -201,10 +215,15 @@ static void the_script_follows_where_a_queue_exists(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(a_brief_lock_needs_no_script),  REAL_TEST(the_script_explains_a_loss),
-        REAL_TEST(a_waiter_still_gets_the_lock),  REAL_TEST(other_releases_keep_the_script),
-        REAL_TEST(an_acl_may_refuse_the_command), REAL_TEST(an_unknown_command_is_tried_once),
-        REAL_TEST(the_script_follows_a_zero),     REAL_TEST(the_script_follows_where_a_queue_exists),
+        REAL_TEST(a_brief_lock_needs_no_script),
+        REAL_TEST(the_script_explains_a_loss),
+        REAL_TEST(a_waiter_still_gets_the_lock),
+        REAL_TEST(other_releases_keep_the_script),
+        REAL_TEST(an_acl_may_refuse_the_command),
+        REAL_TEST(an_unknown_command_is_tried_once),
+        REAL_TEST(a_client_without_a_queue_is_not_told_of_the_command),
+        REAL_TEST(the_script_follows_a_zero),
+        REAL_TEST(the_script_follows_where_a_queue_exists),
     };
     return REAL_RUN("native", tests);
 }
