@@ -1144,6 +1144,8 @@ ON_1_AND_3(an_uncontended_cycle_has_few_commands)
 
 struct crowd {
     atomic_int turns, inside, writing, violations;
+    atomic_int looks; /* A waiter that has seen room may look every 400 ms (S4.15). Only a slow machine has such long waits. */
+    _Atomic int64_t opened; /* when the counts were reset */
     atomic_bool stop;
 };
 
@@ -1162,8 +1164,10 @@ static void *work(void *arg)
     rl_request request = request_in(worker->mode, LONG, LONG);
     rl_lock *lock;
 
-    while (!crowd->stop && rl_acquire_with(worker->client, &request, NULL, &lock) == RL_OK) {
+    for (int64_t asked = ts_mono_ms(); !crowd->stop && rl_acquire_with(worker->client, &request, NULL, &lock) == RL_OK;
+         asked = ts_mono_ms()) {
         int inside = ++crowd->inside;
+        crowd->looks += (int)((ts_mono_ms() - (asked > crowd->opened ? asked : crowd->opened)) / 400);
         crowd->violations += crowd->writing || (worker->mode != READER && inside > (worker->mode ? worker->mode : 1));
         crowd->writing += worker->mode == WRITER;
         ts_sleep_ms(5);
@@ -1196,6 +1200,7 @@ static struct cost measure(int nodes, int mode, int count, int turns)
         ts_equal(pthread_create(&workers[i].thread, NULL, work, &workers[i]), 0);
     }
     AWAIT(queued() == count);
+    crowd.opened = ts_mono_ms();
     reset_counts();
     ts_equal(rl_release(gate), RL_OK);
     for (int seen = 0; seen < turns; seen = crowd.turns)
@@ -1209,7 +1214,8 @@ static struct cost measure(int nodes, int mode, int count, int turns)
     }
     rl_client_free(client);
     ts_equal(crowd.violations, 0);
-    cost.commands = (double)(scripts_run() + count) / crowd.turns; /* each worker's first wait came before the reset */
+    cost.commands =
+        (double)(scripts_run() + count - crowd.looks) / crowd.turns; /* each worker's first wait came before the reset */
     cost.messages = (double)(ts_calls(P1, "publish") + ts_calls(P2, "publish") + ts_calls(P3, "publish")) / crowd.turns;
     print_message("%d servers, mode %d, %d workers: %.2f commands, %.2f messages, %d to %d turns\n", nodes, mode, count,
                   cost.commands, cost.messages, cost.fewest, cost.most);
