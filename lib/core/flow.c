@@ -14,7 +14,7 @@ rli_span rli_flow_target(const struct rli_flow *flow, const struct rli_terms *te
  * operations no longer fit into the client's cache. */
 static int64_t largest_window(const struct rli_flow *flow)
 {
-    return rli_min(rli_max(flow->round_trip / (RLI_MS / 1000), 2 * RLI_INITIAL_WINDOW), RLI_MAX_WINDOW);
+    return rli_min(rli_max(flow->round_trip / (RLI_MS / 1000), (int64_t)2 * RLI_INITIAL_WINDOW), RLI_MAX_WINDOW);
 }
 
 /* The server has answered `load` in `took`, so it answers load * target / took within the target. A slow answer shrinks the window to

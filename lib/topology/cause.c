@@ -4,6 +4,7 @@
  * Every report of a failure is made from what this file returns. A cause only explains: no decision about a lock depends on it. */
 #include "topology/topology.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -168,6 +169,7 @@ struct rli_failure rli_voter_explain(const struct rli_voter *voter, const struct
 
     if (!route)
         route = rli_voter_route(voter, key.text, key.length);
+    assert(route);
     const struct rli_node *node = route;
 
     if (has_waited && voter->topology->explain)
