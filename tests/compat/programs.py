@@ -76,7 +76,8 @@ def abi_only_grows(old, new):
     for library in LIBRARIES:
         options = ["--leaf-changes-only", "--ignore-soname", "--no-added-syms", "--no-show-locs", "--fail-no-debug-info"]
         options += ["--suppressions", Path(__file__).with_name("abi.suppr")]
-        options += ["--headers-dir1", old.include, "--headers-dir2", new.include]
+        # abidiff skips a type unless both directories have its header, and types have moved to new headers.
+        options += ["--headers-dir1", new.include, "--headers-dir2", new.include]
         done = run("abidiff", *options, old.lib / f"{library}.so", new.lib / f"{library}.so")
         expect(done.returncode in (0, 4), f"abidiff ended with {done.returncode}\n{done.stdout}{done.stderr}")
         breaks = list(breaks_in(done.stdout))
