@@ -476,13 +476,24 @@ static void a_lock_is_given_with_a_proof(void **state)
     disconnect_all();
 }
 
+/* S8.8: two clients have both found no record of the fence node. */
+static void the_first_designation_stays(void **state)
+{
+    const char *script = rli_scripts[RLI_SCRIPT_DESIGNATE].text;
+
+    (void)state;
+    assert_string_equal(ts_command(P1, "EVAL %s 1 record 5 %d", script, LONG), "10");
+    assert_string_equal(ts_command(P1, "EVAL %s 1 record 7 %d", script, 2 * LONG), "10");
+    assert_string_equal(ts_command(P1, "GET record"), "5");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(scripts_touch_no_lock_of_others),       REAL_TEST(the_first_who_listens_is_next),
         REAL_TEST(a_reservation_is_claimed_by_its_place), REAL_TEST(no_waiter_shortens_the_queues_life),
         REAL_TEST(a_look_that_is_due_strikes_off),        REAL_TEST(a_release_needs_no_rights_to_the_queue),
-        REAL_TEST(a_lock_is_given_with_a_proof),
+        REAL_TEST(a_lock_is_given_with_a_proof),          REAL_TEST(the_first_designation_stays),
     };
     return REAL_RUN("scripts", tests);
 }
