@@ -495,7 +495,8 @@ static void t10_a_late_shard_causes_no_grace_period(ts_deployment *d)
         }
         ts_equal(refused(client, "{b}", LONG, 0, NULL), RL_E_NO_QUORUM);
         if (only_polls) {
-            ts_sleep_ms(100); /* the readings that showed no canary are older than the node timeout */
+            ts_sleep_ms(300); /* the readings that showed no canary are older than the node timeout */
+            ts_command(d->members[1].server, "CONFIG RESETSTAT");
             ts_command(late, "ACL SETUSER default +@all");
         } else {
             ts_server_resume(late);
@@ -505,6 +506,8 @@ static void t10_a_late_shard_causes_no_grace_period(ts_deployment *d)
             ts_equal(take(client, shard_at(d, i).name, 100L * LONG, SOON, NULL, &lock), RL_OK);
             rl_lock_free(lock);
         }
+        /* The clock is read for the new reading, for the mark, and behind the lock. */
+        ts_check(!only_polls || ts_calls(d->members[1].server, "time") >= 3, "a shard was marked by an old reading");
         rl_client_free(client);
     }
     ts_deployment_reset(d);
