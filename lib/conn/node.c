@@ -160,7 +160,7 @@ static void ready(struct rli_node *node, rli_instant now)
     node->env->late_answers += node->needed && node->conn.flow.round_trip > node->env->terms.node_timeout;
     rli_node_tell(node, true, now);
     node->reconnecting = node->dropped = false;
-    rli_out_wipe(&node->out);
+    rli_out_shrink(&node->out);
     node->worked = node->addresses[node->address];
     limit_time_without_hello(node);
     rli_node_name_channel(node);

@@ -234,6 +234,17 @@ void rli_out_wipe(struct rli_out *out)
     explicit_bzero(out->bytes + out->to, out->room - out->to);
 }
 
+void rli_out_shrink(struct rli_out *out)
+{
+    enum { ROOM = 4096 };
+
+    rli_out_wipe(out);
+    char *smaller = out->room > ROOM && !rli_out_unsent(out) ? rli_realloc(out->bytes, ROOM) : NULL;
+
+    if (smaller)
+        *out = (struct rli_out){.bytes = smaller, .room = ROOM};
+}
+
 void rli_out_free(struct rli_out *out)
 {
     release(out);

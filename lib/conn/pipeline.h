@@ -23,7 +23,8 @@ bool rli_out_reserve(struct rli_out *out, size_t size); /* makes room for so man
 bool rli_out_append(struct rli_out *out, const char *bytes, size_t size); /* false: out of memory */
 bool rli_out_command(struct rli_out *out, const struct rli_command *command);
 void rli_out_clear(struct rli_out *out);
-void rli_out_wipe(struct rli_out *out); /* what was sent may have been a password */
+void rli_out_wipe(struct rli_out *out);   /* what was sent may have been a password */
+void rli_out_shrink(struct rli_out *out); /* Wipes, and gives back the room that a handshake's scripts have needed. */
 void rli_out_free(struct rli_out *out);
 
 static inline size_t rli_out_unsent(const struct rli_out *out)

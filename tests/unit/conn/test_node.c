@@ -1133,7 +1133,9 @@ static void memory_may_be_short_anywhere(void **state)
         }
         calls = fake.calls - calls;
         fake.fail_at = 0;
-        if (n > calls) {
+        if (alone.node.state == RLI_NODE_READY) {
+            assert_true(n >= calls); /* The last allocation only makes the buffer smaller. */
+            assert_int_equal(alone.node.out.room > 4096, n == calls);
             expect_sent(SET("a"), RELEASE("b"));
             expect_log("");
         } else {
