@@ -263,6 +263,7 @@ static void make_user(ts_server *server, const char *without)
     }
     const char *result = ts_command(server, rule);
     ts_check(strcmp(result, "OK") == 0, "%s: %s", rule, result);
+    ts_command(server, "ACL SETUSER least +client|setinfo"); /* Redis 7.0 refuses this, and is not sent the command. */
 }
 
 static rl_client *least(int port)

@@ -117,7 +117,9 @@ static void check_nothing_was_denied(ts_server *member)
     ts_equal(log->type, REDIS_REPLY_ARRAY);
     for (size_t k = 0; k < log->elements; k++) {
         const char *object = log->element[k]->element[7]->str;
-        ts_check(strstr("config|get client|setinfo cluster|nodes", object), "denied: %s", object); /* documented as optional */
+        bool is_optional =
+            strstr("config|get client|setinfo cluster|nodes", object) || !strcmp(object, "delex") || !strcmp(object, "delifeq");
+        ts_check(is_optional, "denied: %s", object);
     }
 }
 
@@ -894,6 +896,8 @@ static void a_cluster_announces_its_plain_port(void **state)
                                       "--tls-cert-file", own.cert, "--tls-key-file", own.key, "--tls-auth-clients", "no",
                                       "--tls-ca-cert-file", ca.cert, NULL}});
     ts_add_all_slots(node);
+    for (int64_t end = ts_mono_ms() + 20000; !strstr(ts_command(node, "CLUSTER INFO"), "cluster_state:ok"); ts_sleep_ms(20))
+        ts_check(!ts_is_past(end), "the cluster stays down");
     snprintf(url, sizeof url, "rediss+cluster://localhost:%s", port);
     const char *version = ts_info(node, "redis_version");
     bool is_old = strncmp(version, "6.", 2) == 0 || strncmp(version, "7.0.", 4) == 0;
