@@ -6,9 +6,9 @@
 
 #include "engine/engine.h"
 #include "io/tls.h"
+#include "os/semaphore.h"
 
 #include <pthread.h>
-#include <semaphore.h>
 
 /* ---- pump.c ---------------------------------------------------------------------------------- */
 
@@ -61,7 +61,7 @@ struct rli_waiter { /* on the stack of a thread that waits */
     struct rli_poll *asleep; /* in whose list of sleepers it is, or NULL */
     bool called;             /* `woken` has been posted, or will be */
     struct rli_waiter *next_called;
-    sem_t woken;
+    struct rli_semaphore woken;
 };
 
 /* The keeper is a thread that sees to renewals: it drives while one is under way, or a connection in the making is waited for, and nobody

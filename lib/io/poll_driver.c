@@ -268,7 +268,7 @@ static void call(struct rli_poll *poll, struct rli_waiter *waiter)
         return;
     waiter->called = true;
     if (!poll->last_called) {
-        sem_post(&waiter->woken);
+        rli_semaphore_post(&waiter->woken);
         return;
     }
     waiter->next_called = NULL;
@@ -285,7 +285,7 @@ RLI_COLD static void wake_called(struct rli_poll *poll)
     pthread_mutex_unlock(poll->mutex);
     for (struct rli_waiter *next; waiter; waiter = next) {
         next = waiter->next_called;
-        sem_post(&waiter->woken);
+        rli_semaphore_post(&waiter->woken);
     }
     pthread_mutex_lock(poll->mutex);
 }
@@ -330,16 +330,15 @@ RLI_COLD static void sleep_until_woken(struct rli_poll *poll, struct rli_waiter 
     waiter->link = poll->last;
     *poll->last = waiter;
     poll->last = &waiter->next;
-    sem_init(&waiter->woken, 0, 0);
+    rli_semaphore_init(&waiter->woken);
     waiter->called = false;
     waiter->asleep = poll;
     pthread_mutex_unlock(poll->mutex);
-    while (sem_wait(&waiter->woken) != 0) /* A signal has interrupted it. */
-        ;
+    rli_semaphore_wait(&waiter->woken);
     pthread_mutex_lock(poll->mutex);
     waiter->asleep = NULL;
     poll->rising -= waiter->done;
-    sem_destroy(&waiter->woken);
+    rli_semaphore_destroy(&waiter->woken);
     *waiter->link = waiter->next;
     if (waiter->next)
         waiter->next->link = waiter->link;
