@@ -474,7 +474,7 @@ static void take_old_data(bool looks)
     start_pair(&pair);
     holder = client_that_trusts(ts_server_url(pair.at[0]), RL_TRUST_AUTO);
     other = client_that_trusts(ts_server_url(pair.at[0]), RL_TRUST_AUTO);
-    ts_equal(rl_release(taken(other, "another", TTL)), RL_OK); /* it writes the canary */
+    ts_equal(rl_release(taken(other, "another", LONG)), RL_OK); /* it writes the canary */
     copy_data(pair.at[0], pair.at[1]);
     held = won(holder, 4 * TTL, NULL, 0);
     ts_equal(refused(other, "job", TTL, 0, NULL), RL_BUSY);
