@@ -414,16 +414,22 @@ static inline void greet_back(int id)
 }
 
 /* From "wants to connect" to ready, in no time. */
-static inline void connect_as(int id)
+static inline void connect_with(bool hello, int id)
 {
     expect_state(RLI_NODE_CONNECTING);
     alone.node.want = 0;
     rli_node_connected(&alone.node, fake.now);
-    expect_sent(GREETING);
+    if (hello)
+        expect_sent(GREETING);
+    else
+        expect_sent(AFTER_HELLO);
     expect_state(RLI_NODE_GREETING);
     greet_back(id);
     expect_state(RLI_NODE_READY);
 }
+
+#define connect_as(id) connect_with(true, id)
+#define connect_without_hello(id) connect_with(false, id)
 
 /* A node that is ready, and known to the server as 7. A request brought the connection about. */
 static inline void begin_ready(void)

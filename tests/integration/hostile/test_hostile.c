@@ -791,6 +791,32 @@ static void cut_at_every_byte(void **state)
     }
 }
 
+/* D25: a proxy may end the connection at HELLO, so the next one does without. */
+static void cut_in_the_answer_to_hello(void **state)
+{
+    static const char hello[] = "*4\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n";
+
+    (void)state;
+    for (size_t i = 0; i < 2 * (sizeof hello - 1); i++) {
+        const ts_step script[] = {TS_EXPECT("HELLO"),
+                                  TS_EXPECT("CLIENT SETNAME"),
+                                  TS_EXPECT("CLIENT INFO"),
+                                  TS_EXPECT("SCRIPT LOAD"),
+                                  TS_EXPECT("SCRIPT LOAD"),
+                                  TS_SEND_BYTES(hello, i / 2),
+                                  i % 2 ? (ts_step)TS_RESET : (ts_step)TS_CLOSE,
+                                  TS_END};
+        struct trial t = trial_of("cut in HELLO", NULL);
+        ts_hostile_script(t.hostile, 0, script);
+        alone(&t, true);
+        acquire(&t);
+        check_trial(&t, RL_OK, RL_NODE_YES, 0);
+        ts_equal(ts_hostile_count(t.hostile, "HELLO"), 1);
+        ts_equal(ts_hostile_received(t.hostile, "SET", 0)->connection, 1);
+        end(&t);
+    }
+}
+
 static void cut_among_honest_ones(void **state)
 {
     (void)state;
@@ -1165,6 +1191,7 @@ int main(void)
         REAL_TEST(flood_while_cleaning_up),
         REAL_TEST(deaf_after_the_handshake),
         REAL_TEST(cut_at_every_byte),
+        REAL_TEST(cut_in_the_answer_to_hello),
         REAL_TEST(cut_among_honest_ones),
         REAL_TEST(cut_within_an_answer),
         REAL_TEST(ends_between_commands),

@@ -82,14 +82,11 @@ static int64_t scripts_run(ts_server *server)
 }
 
 /* Connects a client with fencing. The names begin with `stem`. */
-static void begin(ts_server *server, const char *url, const char *stem, bool proxy)
+static void begin_with(ts_server *server, const char *url, const char *stem, rl_options options)
 {
-    rl_options options = options_with(SOON, 300);
-
     if (strncmp(ts_info(server, "redis_version"), "6.0.", 4) == 0)
         skip();
     options.fence = RL_FENCE_QUORUM;
-    options.proxy = proxy;
     ts_equal(rl_async_open(url, &options, &async, NULL), RL_OK);
     for (int i = 0; i < LOCKS; i++) {
         calls[i] = (struct call){0};
@@ -103,10 +100,20 @@ static void begin(ts_server *server, const char *url, const char *stem, bool pro
     scripts_run(server);
 }
 
-static void many_locks_take_few_calls(void **state)
+static void begin(ts_server *server, const char *url, const char *stem, bool proxy)
 {
-    (void)state;
-    begin(P1, ts_server_url(P1), "a", false);
+    rl_options options = options_with(SOON, 300);
+
+    options.proxy = proxy;
+    begin_with(server, url, stem, options);
+}
+
+static void expect_few_calls(uint32_t queue)
+{
+    rl_options options = options_with(SOON, 300);
+
+    options.queue = queue;
+    begin_with(P1, ts_server_url(P1), "a", options);
     acquire(LOCKS);
     expect_ok(0, LOCKS);
     ts_between(scripts_run(P1), 3, 10); /* The window may divide them further. */
@@ -119,6 +126,13 @@ static void many_locks_take_few_calls(void **state)
     ts_equal(scripts_run(P1), 2);
     ts_equal(ts_dbsize(P1), LOCKS); /* Only the counters are left. */
     rl_async_free(async);
+}
+
+static void many_locks_take_few_calls(void **state)
+{
+    (void)state;
+    expect_few_calls(RL_QUEUE_DEFAULT);
+    expect_few_calls(RL_QUEUE_OFF);
 }
 
 static void each_release_has_its_own_result(void **state)

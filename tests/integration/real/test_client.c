@@ -427,16 +427,19 @@ static void one_right_too_few_for_a_fence(void **state)
 {
     (void)state;
     static const char *const without[] = {"exists", "time", "~{rl:*"};
+    /* From Redis 6.2, a single server gets a grant script of its own, which needs no EXISTS. */
+    bool has_short_grant = strncmp(ts_info(P1, "redis_version"), "6.0.", 4) != 0;
     for (int i = 0; i < 3; i++) {
         make_fence_users(without[i]);
         for (uint32_t fence = RL_FENCE_QUORUM; fence <= RL_FENCE_NODE; fence++)
             for (int nodes = 1; nodes <= 3; nodes += 2) {
                 rl_client *client = least_of(nodes, fence);
                 int rc = rl_client_check(client, NULL);
-                if (rc == RL_OK && i == 0 && nodes == 1) /* A single server's own grant script needs no EXISTS. */
+                bool works = has_short_grant && i == 0 && nodes == 1;
+                ts_check(rc == (works ? RL_OK : RL_E_AUTH), "%d nodes, fence %u without %s: %s", nodes, fence, without[i],
+                         rl_strstatus(rc));
+                if (works)
                     ts_equal(rl_release(taken(client, "least", LONG)), RL_OK);
-                else
-                    ts_check(rc == RL_E_AUTH, "%d nodes, fence %u without %s: %s", nodes, fence, without[i], rl_strstatus(rc));
                 rl_client_free(client);
             }
     }

@@ -181,16 +181,6 @@ static void without_resp3_there_is_no_channel(void **state)
     end();
 }
 
-static void connect_without_hello(int id)
-{
-    expect_state(RLI_NODE_CONNECTING);
-    alone.node.want = 0;
-    rli_node_connected(&alone.node, fake.now);
-    expect_sent(AFTER_HELLO);
-    greet_back(id);
-    expect_state(RLI_NODE_READY);
-}
-
 /* A proxy ends the connection at a command that it does not know: the next one does without, and nobody notices. */
 static void hello_may_end_the_connection(void **state)
 {

@@ -146,33 +146,69 @@ static void a_server_that_is_full_ends_it(void **state)
         }
 }
 
+/* A failure before the answer to HELLO is nobody's vote yet: a second handshake does without HELLO. */
+static void expect_greeting_without_hello(void)
+{
+    expect_log("");
+    expect_state(RLI_NODE_CONNECTING);
+    alone.node.want = 0;
+    rli_node_connected(&alone.node, fake.now);
+    expect_sent("AUTH bob pw", "SELECT 3", AFTER_HELLO);
+}
+
+static void end_stream_after(const char *answers, size_t length)
+{
+    rli_node_received(&alone.node, answers, length, fake.now);
+    expect_state(RLI_NODE_GREETING);
+    rli_node_ended(&alone.node, ECONNRESET, fake.now);
+}
+
+static void expect_unreachable(void)
+{
+    expect_log("a!unreachable,ECONNRESET b!unreachable,ECONNRESET");
+    expect_want(RLI_WANT_CLOSE);
+    expect_state(RLI_NODE_OFF);
+    assert_true(rli_node_backing_off(&alone.node, fake.now));
+}
+
 /* Nothing was asked yet: whoever waited may be sure that it did not act (no "unknown"). */
 static void the_stream_may_end_anywhere_in_the_handshake(void **state)
 {
-    static const char answers[] = "+OK\r\n" NO_HELLO "+OK\r\n+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n+OK\r\n+OK\r\n";
+#define OTHER_ANSWERS "+OK\r\n+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n+OK\r\n+OK\r\n"
+    static const char with_hello[] = "+OK\r\n" NO_HELLO OTHER_ANSWERS, without[] = "+OK\r\n" OTHER_ANSWERS;
+    const size_t hello_end = strlen("+OK\r\n" NO_HELLO);
+
     (void)state;
-    /* An end before the answer to HELLO leads to a connection without it: test_listen.c. */
-    for (size_t length = strlen("+OK\r\n" NO_HELLO); length < sizeof answers - 1; length++) {
+    for (size_t length = hello_end; length < sizeof with_hello - 1; length++) {
         begin_greeting();
-        rli_node_received(&alone.node, answers, length, fake.now);
-        expect_state(RLI_NODE_GREETING);
-        rli_node_ended(&alone.node, ECONNRESET, fake.now);
-        expect_log("a!unreachable,ECONNRESET b!unreachable,ECONNRESET");
-        expect_want(RLI_WANT_CLOSE);
-        expect_state(RLI_NODE_OFF);
-        assert_true(rli_node_backing_off(&alone.node, fake.now));
+        end_stream_after(with_hello, length);
+        expect_unreachable();
         end();
     }
+    for (size_t first = 0; first < hello_end; first++)
+        for (size_t second = 0; second < sizeof without - 1; second++) {
+            begin_greeting();
+            end_stream_after(with_hello, first);
+            expect_greeting_without_hello();
+            end_stream_after(without, second);
+            expect_unreachable();
+            end();
+        }
 }
 
 static void what_is_no_redis_ends_the_handshake(void **state)
 {
     static const char *const streams[] = {"HTTP/1.1 400 Bad Request\r\n\r\n", "+OK\r\n*1025\r\n", "+OK\r\n\r\n"};
     (void)state;
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < 6; i++) {
         begin_greeting();
-        receive("+OK\r\n" NO_HELLO);
-        receive(streams[i]);
+        if (i < 3) {
+            receive("+OK\r\n" NO_HELLO);
+        } else {
+            receive(streams[i % 3]);
+            expect_greeting_without_hello();
+        }
+        receive(streams[i % 3]);
         expect_log("a!error,\"not a Redis server's answer\" b!error,\"not a Redis server's answer\"");
         expect_state(RLI_NODE_OFF);
         expect_want(RLI_WANT_CLOSE);
