@@ -8,12 +8,12 @@
 
 local MOST_LINES, MOST_RESERVATIONS, MOST_RESERVED_MS, WINDOW_MS = 1024, 32, 600000, 20
 
--- A reader's plain take and release come first, because the functions below are created anew on every call.
+-- A reader's usual operations come first, because the functions below are created anew on every call.
 --#include sorted_list
 
 local is_plain = ARGV[1] == 'take' and ARGV[5] == '' and ARGV[6] == '' and not ARGV[7] or ARGV[1] == 'release'
-if is_plain and string.sub(ARGV[3], 33, 34) == '/r' and (ARGV[2] ~= '1' or redis.pcall('EXISTS', KEYS[2]) == 0) then
-  local reply = edit_sorted_list(KEYS[1], ARGV[3], ARGV[4])
+if (is_plain or ARGV[1] == 'extend') and is_reader(ARGV[3]) and (ARGV[2] ~= '1' or redis.pcall('EXISTS', KEYS[2]) == 0) then
+  local reply = edit_sorted_list(ARGV[1], KEYS[1], ARGV[3], ARGV[4])
   if reply then return reply end
 end
 
@@ -77,10 +77,11 @@ end
 
 -- Sorts a list of readers alone, and returns its mark (sorted_list.lua). Any other list gets none.
 local function sort_and_mark(lines)
-  local sorted = true
+  local sorted, previous, byte = true, 0, string.byte
   for i = 1, #lines do
-    if lines[i].mode ~= 'r' or string.byte(lines[i].who) == 126 then return end -- "~"
-    sorted = sorted and (i == 1 or lines[i - 1].ends <= lines[i].ends)
+    local line = lines[i]
+    if line.mode ~= 'r' or byte(line.who) == 126 then return end -- "~"
+    sorted, previous = sorted and previous <= line.ends, line.ends
   end
   if not sorted then table.sort(lines, function(a, b) return a.ends < b.ends end) end
   return '*shared\n0 r 0' .. #lines
@@ -123,10 +124,15 @@ local function remove(list, who)
   return line
 end
 
--- Adds a line that lasts for ms, or replaces the line of `who`.
+-- Adds a line that lasts for ms, or replaces the line of `who`. A sorted list stays sorted, since sorting it again would cost
+-- almost as much as the rest of the call.
 local function put(list, who, mode, ms)
-  local _, i = find(list, who)
-  list.lines[i or #list.lines + 1], list.changed = new_line(who, mode, list.now + ms), true
+  remove(list, who)
+  local lines, ends = list.lines, list.now + ms
+  local before = #lines
+  while before > 0 and lines[before].ends > ends do before = before - 1 end
+  table.insert(lines, before + 1, new_line(who, mode, ends))
+  list.changed = true
 end
 
 local function lengthen(list, line, ms)
@@ -339,8 +345,12 @@ function operations.renew()
     end
   end
   local function renew_key(first)
+    local last, token, ms = #KEYS, ARGV[2 * first + 1], ARGV[2 * first + 2]
+    while KEYS[last] ~= KEYS[first] do last = last - 1 end
+    answers[first] = last == first and is_reader(token) and edit_sorted_list('extend', KEYS[first], token, ms)
+    if answers[first] then return end
     local list = load_list(KEYS[first])
-    for_each_use(first, function(token, ms) return extend(list, token, ms) end)
+    for_each_use(first, function(...) return extend(list, ...) end)
     store(list)
   end
   for i = 1, #KEYS do

@@ -19,7 +19,7 @@ enum { TTL_MS = 50000, KEY_MS = 80000, MOST_LINES = RL_MAX_PERMITS + 1, MOST_TEX
 
 enum kind { ABSENT, FOREIGN, RESERVED, LIST };
 
-/* A list's latest end is 100000 and its key has 80 s left, so the list's clock shows 20000. The short one has 40 s less. */
+/* A list's latest end is 100000 and its key has 80 s left, so the list's clock shows 20000. The short ones have 40 s less. */
 static const struct key_state {
     const char *name, *value;
     enum kind kind;
@@ -47,6 +47,13 @@ static const struct key_state {
     {"reservations only", "~000027 wake:live\n100000 0 ~000027 wake:live\n90000 r ~000008 wake:live", LIST, false},
     {"our reservation", "*shared\n100000 r " THEIRS "/r\n50000 % ~#", LIST, false},
     {"sorted, short", "*shared\n0 r 02\n30000 r " THEIRS "/r\n60000 r " THIRD "/r:x", LIST, false},
+    {"sorted, short, ours alone", "*shared\n0 r 01\n60000 r " MINE "/r", LIST, false},
+    {"sorted, short, ours first", "*shared\n0 r 02\n30000 r " MINE "/r\n60000 r " THEIRS "/r", LIST, false},
+    {"sorted, short, ours between", "*shared\n0 r 03\n30000 r " THEIRS "/r\n40000 r " MINE "/r\n60000 r " THIRD "/r:x", LIST,
+     false},
+    {"sorted, short, ours last", "*shared\n0 r 02\n30000 r " THEIRS "/r\n60000 r " MINE "/r", LIST, false},
+    {"sorted, short, ours has ended", "*shared\n0 r 02\n10000 r " MINE "/r\n60000 r " THEIRS "/r", LIST, false},
+    {"sorted, short, our token with a label", "*shared\n0 r 01\n60000 r " MINE "/r:x", LIST, false},
     {"sorted, long", "*shared\n0 r 01\n100000 r " THEIRS "/r", LIST, false},
     {"sorted, ours alone", "*shared\n0 r 01\n100000 r " MINE "/r", LIST, false},
     {"sorted, ours first", "*shared\n0 r 02\n50000 r " MINE "/r\n100000 r " THEIRS "/r", LIST, false},
@@ -72,13 +79,16 @@ enum { QUEUES = sizeof queues / sizeof *queues };
 static const struct operation {
     const char *name;
     enum rli_kind kind;
-    bool by_place, insists;
+    bool by_place, insists, repeats_key;
 } operations[] = {
-    {"take", RLI_SET, false, false},        {"take in turn", RLI_TAKE, true, false}, {"insist", RLI_TAKE, false, true},
-    {"grant", RLI_GRANT, false, false},     {"restore", RLI_TOP_UP, false, false},   {"extend", RLI_EXTEND, false, false},
-    {"renew", RLI_RENEW, false, false},     {"confirm", RLI_CONFIRM, false, false},  {"release", RLI_RELEASE, false, false},
-    {"shorten", RLI_SHORTEN, false, false}, {"wait", RLI_PLACE, true, false},        {"keep", RLI_KEEP, true, false},
-    {"leave", RLI_LEAVE, true, false},      {"holders", RLI_FIND, false, false},
+    {"take", RLI_SET, false, false, false},        {"take in turn", RLI_TAKE, true, false, false},
+    {"insist", RLI_TAKE, false, true, false},      {"grant", RLI_GRANT, false, false, false},
+    {"restore", RLI_TOP_UP, false, false, false},  {"extend", RLI_EXTEND, false, false, false},
+    {"renew", RLI_RENEW, false, false, false},     {"renew twice", RLI_RENEW, false, false, true},
+    {"confirm", RLI_CONFIRM, false, false, false}, {"release", RLI_RELEASE, false, false, false},
+    {"shorten", RLI_SHORTEN, false, false, false}, {"wait", RLI_PLACE, true, false, false},
+    {"keep", RLI_KEEP, true, false, false},        {"leave", RLI_LEAVE, true, false, false},
+    {"holders", RLI_FIND, false, false, false},
 };
 enum { OPERATIONS = sizeof operations / sizeof *operations };
 
@@ -196,7 +206,7 @@ static int set_up(void)
         for (unsigned i = 1; strcmp(trial.key->name, "full") == 0 && i < RL_MAX_PERMITS; i++)
             length += (size_t)snprintf(value + length, sizeof value - length, "\n90000 r %032x/r", i);
         redisAppendCommand(connection, trial.key->endless ? "SET " KEY " %s" : "SET " KEY " %s PX %d", value,
-                           strcmp(trial.key->name, "sorted, short") == 0 ? 40000 : KEY_MS);
+                           strstr(trial.key->name, "short") ? 40000 : KEY_MS);
     } else {
         redisAppendCommand(connection, trial.key->kind == ABSENT ? "PING" : "HSET " KEY " a b");
     }
@@ -237,10 +247,11 @@ static void send_operation(void)
         subject.value = "30000";
         subject.value_len = 5;
     }
-    if (operation->kind == RLI_RENEW) { /* the key twice: with our token, and with none */
+    if (operation->kind == RLI_RENEW) { /* The second lock has no token. */
+        const char *second = operation->repeats_key ? KEY : "rl:other";
         rli_shared.begin_batch(&command, 2, false);
         rli_command_renew_key(&command, KEY, strlen(KEY));
-        rli_command_renew_key(&command, KEY, strlen(KEY));
+        rli_command_renew_key(&command, second, strlen(second));
         rli_shared.begin_batch_arguments(&command);
         rli_command_renew_for(&command, subject.token, subject.token_len, TTL_MS * RLI_MS);
         rli_command_renew_for(&command, "", 0, TTL_MS * RLI_MS * 100);
@@ -321,6 +332,8 @@ static void check_answer(const struct snapshot *before, const struct snapshot *a
         REQUIRE(!is == !was);
     if (rli_kind_is(kind, RLI_EXTENDS) || kind == RLI_RELEASE || kind == RLI_SHORTEN || (kind == RLI_CONFIRM && !trial.full_memory))
         REQUIRE(yes == (was != NULL));
+    if (rli_kind_is(kind, RLI_EXTENDS) && is && was)
+        REQUIRE(is->left_ms <= TTL_MS + took || is->left_ms <= was->left_ms + took);
     if (kind == RLI_SHORTEN && is)
         REQUIRE(is->left_ms <= 30000 + took && is->left_ms <= was->left_ms + took);
     if (rli_creates(kind) && kind != RLI_TOP_UP && was)
@@ -456,6 +469,62 @@ static void a_sorted_list_is_limited_too(void **state)
     assert_string_equal(share("extend", THEIRS "/r", "10"), "0");
 }
 
+/* HL5. Only the code that parses a list calls PEXPIRE. */
+static void a_reader_is_renewed_without_parsing(void **state)
+{
+    (void)state;
+    assert_string_equal(share("take", MINE "/r", "30000"), "OK");
+    assert_string_equal(share("take", THEIRS "/r", "60000"), "OK");
+    ts_command(P1, "CONFIG RESETSTAT");
+    assert_string_equal(share("extend", MINE "/r", "50000"), "1");
+    assert_string_equal(share("renew", THEIRS "/r", "90000"), "1");
+    ts_equal(ts_calls(P1, "pexpire"), 0);
+    ts_between(ts_pttl(P1, KEY), 50001, 90000);
+}
+
+/* HL5: readers with any ttls come, renew and leave. */
+static void a_list_of_readers_stays_sorted(void **state)
+{
+    enum { READERS = 24, STEPS = 600 };
+    static const struct key_state readers = {"readers", NULL, LIST, false};
+    static const struct operation edits[] = {{.name = "take", .kind = RLI_SET},
+                                             {.name = "extend", .kind = RLI_EXTEND},
+                                             {.name = "renew", .kind = RLI_RENEW},
+                                             {.name = "release", .kind = RLI_RELEASE}};
+    static struct snapshot before, after;
+    unsigned seed = 1;
+
+    (void)state;
+    connection = redisConnect("127.0.0.1", ts_server_port(P1));
+    for (int step = 0; step < STEPS; step++) {
+        int reader = rand_r(&seed) % READERS, ms = 600000 * (1 + rand_r(&seed) % 30);
+        int64_t begun = ts_mono_ms();
+        char text[16];
+
+        trial = (struct trial){.key = &readers, .queue = queues, .operation = &edits[rand_r(&seed) % 4], .reader = true};
+        snprintf(trial.token, sizeof trial.token, "%032x/r:%.*s", reader, reader, THEIRS);
+        snprintf(text, sizeof text, "%d", ms);
+        bool releases = trial.operation->kind == RLI_RELEASE;
+        ask_for_snapshot();
+        read_snapshot(&before);
+        if (releases)
+            ts_command(P1, "EVAL %s 1 " KEY " release 0 %s", rli_scripts[RLI_SCRIPT_SHARE].text, trial.token);
+        else
+            share(trial.operation->name, trial.token, text);
+        ask_for_snapshot();
+        read_snapshot(&after);
+        int64_t took = ts_mono_ms() - begun + 2;
+        const struct line *was = line_of(&before, trial.token), *is = line_of(&after, trial.token);
+        bool takes = trial.operation->kind == RLI_SET;
+        check_others(&before, &after, took);
+        REQUIRE(!is == (releases || (!was && !takes)));
+        REQUIRE(after.count == before.count + !was - !is);
+        int64_t expected = was && (takes || was->left_ms > ms) ? was->left_ms : ms;
+        REQUIRE(!is || llabs(is->left_ms - expected) <= took);
+    }
+    redisFree(connection);
+}
+
 /* A crowd of readers enters as fast as its members claim their turns, however often the script is called meanwhile. */
 static void admission_stops_at_32_reservations(void **state)
 {
@@ -501,6 +570,8 @@ int main(void)
         REAL_TEST(a_failed_write_shortens_nothing),
         REAL_TEST(a_holder_replaces_a_reservation_in_a_full_list),
         REAL_TEST(a_sorted_list_is_limited_too),
+        REAL_TEST(a_reader_is_renewed_without_parsing),
+        REAL_TEST(a_list_of_readers_stays_sorted),
         REAL_TEST(admission_stops_at_32_reservations),
         REAL_TEST(exclusive_scripts_replace_only_reservations),
     };

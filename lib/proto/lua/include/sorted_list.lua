@@ -2,12 +2,25 @@
 -- A holder list of readers alone is sorted by its ends, and says so with a first line that has already ended, the mark:
 -- "0 r 0<number of holders>". A script that does not know the mark drops it with its next write (HL5).
 
--- Adds a reader's line for ms, or without ms removes it, and parses none of the others. Returns the reply to that take or
--- release. Returns nothing, and has changed nothing, unless the case is the usual one: no line has ended, a new line ends
--- last, and the write succeeds.
-local function edit_sorted_list(key, token, ms)
-  local value = redis.pcall('GET', key)
-  if not value then return ms and redis.call('SET', key, '*shared\n0 r 01\n' .. ms .. ' r ' .. token, 'PX', ms) end
+local function is_reader(token)
+  return string.sub(token, 33, 34) == '/r'
+end
+
+-- Returns the index at which the first line that ends after `ends` begins, by binary search. There must be such a line.
+local function upper_bound(value, ends)
+  local low, high = 1, #value
+  while low < high do
+    local middle = math.floor((low + high) / 2)
+    if (tonumber(string.match(value, '\n(%d+) ', middle)) or math.huge) > ends then high = middle else low = middle + 1 end
+  end
+  return string.find(value, '\n', low, true)
+end
+
+-- Takes, extends or releases a reader's line, and parses none of the others. Returns the reply to that operation. Returns
+-- nothing, and has changed nothing, unless the case is the usual one: no line has ended, and the write succeeds.
+local function edit_sorted_list(operation, key, token, ms)
+  local value, takes, sub = redis.pcall('GET', key), operation == 'take', string.sub
+  if not value then return takes and redis.call('SET', key, '*shared\n0 r 01\n' .. ms .. ' r ' .. token, 'PX', ms) end
   if type(value) ~= 'string' then return end
   local count, first, earliest = string.match(value, '^%*shared\n0 r 0(%d+)()\n(%d+) ')
   local latest = count and tonumber(string.match(value, '.*\n(%d+) ', -160))
@@ -16,17 +29,23 @@ local function edit_sorted_list(key, token, ms)
   local pttl = redis.call('PTTL', key)
   local now = math.max(latest - pttl, 0)
   if pttl < 0 or tonumber(earliest) <= now then return end
-  if ms then
-    if from or now + ms < latest or tonumber(count) >= MOST_LINES then return end
-    local line = string.format('\n%.0f r ', now + ms)
-    return redis.call('SET', key, '*shared\n0 r 0' .. count + 1 .. string.sub(value, first) .. line .. token, 'PX', ms)
+  local line, at, px = ms and string.format('\n%.0f r ', now + ms) .. token, #value + 1, ms
+  if ms and now + ms < latest then at, px = upper_bound(value, now + ms), string.format('%.0f', latest - now) end
+  if takes then
+    if from or tonumber(count) >= MOST_LINES then return end
+    return redis.call('SET', key, '*shared\n0 r 0' .. count + 1 .. sub(value, first, at - 1) .. line .. sub(value, at), 'PX', px)
   end
-  local start = from and string.find(string.sub(value, math.max(from - 20, 1), from - 1), '\n%d+ r $')
+  local start = from and string.find(sub(value, math.max(from - 20, 1), from - 1), '\n%d+ r $')
   if not start or (string.byte(value, to + 1) or 10) ~= 10 then return end -- the token is only part of a line
   start = math.max(from - 20, 1) + start - 1
+  if line then
+    if at <= start then return 1 end -- it ends later already
+    value = sub(value, 1, start - 1) .. sub(value, to + 1, at - 1) .. line .. sub(value, at)
+    return redis.pcall('SET', key, value, 'PX', px).ok and 1
+  end
   if start == first and to == #value then return redis.call('DEL', key) end
-  local rest = string.sub(value, first, start - 1)
+  local rest = sub(value, first, start - 1)
   if to == #value then latest = string.match(rest, '.*\n(%d+) ', -160) end
-  value = '*shared\n0 r 0' .. count - 1 .. rest .. string.sub(value, to + 1)
+  value = '*shared\n0 r 0' .. count - 1 .. rest .. sub(value, to + 1)
   return latest and redis.pcall('SET', key, value, 'PX', string.format('%.0f', math.max(latest - now, 1))).ok and 1
 end
