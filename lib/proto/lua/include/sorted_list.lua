@@ -16,6 +16,13 @@ local function upper_bound(value, ends)
   return string.find(value, '\n', low, true)
 end
 
+-- Replaces a list whose latest end is `latest` with one whose latest end is `last`. Returns nothing if the write fails.
+-- The clock is read again, because the time until the SET delays all ends.
+local function replace_list(key, value, latest, last)
+  local now = math.max(latest - redis.call('PTTL', key), 0)
+  return redis.pcall('SET', key, value, 'PX', string.format('%.0f', math.max(last - now, 1))).ok
+end
+
 -- Takes, extends or releases a reader's line, and parses none of the others. Returns the reply to that operation. Returns
 -- nothing, and has changed nothing, unless the case is the usual one: no line has ended, and the write succeeds.
 local function edit_sorted_list(operation, key, token, ms)
@@ -29,11 +36,12 @@ local function edit_sorted_list(operation, key, token, ms)
   local pttl = redis.call('PTTL', key)
   local now = math.max(latest - pttl, 0)
   if pttl < 0 or tonumber(earliest) <= now then return end
-  local line, at, px = ms and string.format('\n%.0f r ', now + ms) .. token, #value + 1, ms
-  if ms and now + ms < latest then at, px = upper_bound(value, now + ms), string.format('%.0f', latest - now) end
+  local line = ms and string.format('\n%.0f r ', now + ms) .. token
+  local at = ms and now + ms < latest and upper_bound(value, now + ms) or #value + 1
   if takes then
     if from or tonumber(count) >= MOST_LINES then return end
-    return redis.call('SET', key, '*shared\n0 r 0' .. count + 1 .. sub(value, first, at - 1) .. line .. sub(value, at), 'PX', px)
+    value = '*shared\n0 r 0' .. count + 1 .. sub(value, first, at - 1) .. line .. sub(value, at)
+    return replace_list(key, value, latest, math.max(latest, now + ms)) and redis.status_reply('OK')
   end
   local start = from and string.find(sub(value, math.max(from - 20, 1), from - 1), '\n%d+ r $')
   if not start or (string.byte(value, to + 1) or 10) ~= 10 then return end -- the token is only part of a line
@@ -41,11 +49,11 @@ local function edit_sorted_list(operation, key, token, ms)
   if line then
     if at <= start then return 1 end -- it ends later already
     value = sub(value, 1, start - 1) .. sub(value, to + 1, at - 1) .. line .. sub(value, at)
-    return redis.pcall('SET', key, value, 'PX', px).ok and 1
+    return replace_list(key, value, latest, math.max(latest, now + ms)) and 1
   end
   if start == first and to == #value then return redis.call('DEL', key) end
   local rest = sub(value, first, start - 1)
-  if to == #value then latest = string.match(rest, '.*\n(%d+) ', -160) end
+  local last = to < #value and latest or string.match(rest, '.*\n(%d+) ', -160)
   value = '*shared\n0 r 0' .. count - 1 .. rest .. sub(value, to + 1)
-  return latest and redis.pcall('SET', key, value, 'PX', string.format('%.0f', math.max(latest - now, 1))).ok and 1
+  return last and replace_list(key, value, latest, last) and 1
 end
