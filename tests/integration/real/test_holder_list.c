@@ -46,6 +46,7 @@ static const struct key_state {
     {"permit 0 has ended", "*shared\n10000 0 " THEIRS "/0\n100000 1 " THEIRS "/1", LIST, false},
     {"reservations only", "~000027 wake:live\n100000 0 ~000027 wake:live\n90000 r ~000008 wake:live", LIST, false},
     {"our reservation", "*shared\n100000 r " THEIRS "/r\n50000 % ~#", LIST, false},
+    {"readers out of order", "*shared\n100000 r " THEIRS "/r\n60000 r " THIRD "/r", LIST, false},
     {"sorted, short", "*shared\n0 r 02\n30000 r " THEIRS "/r\n60000 r " THIRD "/r:x", LIST, false},
     {"sorted, short, ours alone", "*shared\n0 r 01\n60000 r " MINE "/r", LIST, false},
     {"sorted, short, ours first", "*shared\n0 r 02\n30000 r " MINE "/r\n60000 r " THEIRS "/r", LIST, false},
