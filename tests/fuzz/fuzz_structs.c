@@ -128,6 +128,8 @@ static void fuzz_options(void)
     free(groups);
 }
 
+enum { MAX_ENCLOSING = 3 };
+
 static void init_request(void *bytes, size_t size)
 {
     rl_request_init_sized(bytes, size);
@@ -151,12 +153,22 @@ static void check_request(const rl_request *request)
     MUST(!request->correlation || strlen(request->correlation) < sizeof((rl_log_record *)0)->correlation);
 }
 
+/* Replaces the request's pointer, which is any bytes, with a real array. All its locks have the same name. */
+static void draw_enclosing(rl_request *request, rl_enclosing array[MAX_ENCLOSING], const char name[RL_MAX_NAME])
+{
+    request->enclosing = array;
+    request->enclosing_count %= MAX_ENCLOSING + 1;
+    for (uint32_t i = 0; i < request->enclosing_count; i++)
+        array[i] = (rl_enclosing){.name = byte() == 255 ? NULL : name, .name_len = (size_t)byte() * byte(), .holder = byte()};
+}
+
 static void fuzz_request(void)
 {
     size_t size;
     unsigned char *bytes = draw_struct(sizeof(rl_request), &size, init_request);
     void *name, *label, *correlation, *theirs;
-    char long_name[RL_MAX_NAME];
+    char long_name[RL_MAX_NAME] = "";
+    rl_enclosing enclosing[MAX_ENCLOSING];
     rl_request request;
     int rc;
 
@@ -174,6 +186,8 @@ static void fuzz_request(void)
         strncpy(long_name, name, sizeof long_name);
         request.name = long_name;
     }
+    if (rc == RL_OK && request.enclosing)
+        draw_enclosing(&request, enclosing, long_name);
     if (rc == RL_OK)
         check_request(&request);
     free(theirs);
