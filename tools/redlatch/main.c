@@ -28,8 +28,8 @@ static const struct row {
      RESTART, pre_stop_command},
     {"post-start", "--state FILE [OPTION...] [DB:PREFIX...]", "Skip or start the grace period of the local server", RESTART,
      post_start_command},
-    {"handover", "[OPTION...] [--] COMMAND [ARGUMENT...]", "Run a failover command; skip the grace period if nothing was lost",
-     HANDOVER, handover_command},
+    {"handover", "[OPTION...] [[--] COMMAND [ARGUMENT...]]", "Fail over; skip the grace period if nothing was lost", HANDOVER,
+     handover_command},
 };
 enum { COMMANDS = sizeof commands / sizeof *commands };
 

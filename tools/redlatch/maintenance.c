@@ -70,6 +70,8 @@ int handover_command(struct options *options)
     struct rli_maintenance m = {.keyspace_count = 1, .group = options->group, .fail_over = run_failover, .argument = &failover};
     rl_client *client;
 
+    if (options->from || options->check)
+        return say("handover: --from and --check are not available yet"), EXIT_USAGE;
     if (!options->operands[0])
         return say("handover: missing COMMAND"), EXIT_USAGE;
     int code = servers_client(options, &client);

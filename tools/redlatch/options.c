@@ -81,6 +81,8 @@ static const struct row rows[] = {
     {0, "clock", "TIME", "measure clock drift over TIME", DOCTOR, DURATION, AT(clock_ms), 0, LONGEST},
     {0, "pin", NULL, "store these settings for other clients to be checked against", DOCTOR, SET, AT(pin), 1, 0},
     {0, "state", "FILE", "file that links a stop to the next start (required)", RESTART, TEXT, AT(state), 0, 0},
+    {0, "from", "HOST:PORT", "the server that is to stop being a primary", HANDOVER, SERVERS, AT(from), 0, 0},
+    {0, "check", NULL, "only say whether a handover would work", HANDOVER, SET, AT(check), 1, 0},
     {0, "group", "HOST:PORT,...", "with a plain URL: the primary and all its replicas", HANDOVER, SERVERS, AT(group), 0, 0},
     {0, "all", NULL, "list all locks, or those that match PATTERN", STATUS, SET, AT(all), 1, 0},
     {0, "json", NULL, "print JSON", STATUS | ELECT | DOCTOR, SET, AT(json), 1, 0},

@@ -43,7 +43,8 @@ struct options {
     /* doctor */
     int64_t samples, clock_ms, pin;
     /* planned maintenance */
-    const char *state, *group;
+    const char *state, *group, *from;
+    int64_t check;
     /* what is said */
     int64_t json, all, show, observe, vouch, yes, verbose, quiet, help;
     char **operands; /* what follows the options, with a NULL at the end */
