@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # Lints the sources that are not listed in tests/lint/exempt.txt: clang-tidy for C and C++, shellcheck, luacheck, ruff, mypy
-# for Python outside tests/, and go vet where Go is installed.
+# for Python outside tests/, go vet, and actionlint for the workflows.
 #
 # usage: lint.sh [FILE...]    paths from the root of the tree; without any, all sources, and the list itself is checked
 # LINT_MAX_NODES bounds the static analyzer's search of each function; the default is clang's.
-# Exit status: 0 clean, 1 findings, 77 a linter is missing.
+# Exit status: 0 clean, 1 findings or a linter is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 list=tests/lint/exempt.txt
@@ -14,9 +14,9 @@ work=build/lint
 ruff_version=0.16.10
 failed=0
 
-skip() {
-    echo "SKIP: $*"
-    exit 77
+give_up() {
+    echo "FAILED: $*"
+    exit 1
 }
 
 problem() {
@@ -26,7 +26,7 @@ problem() {
 
 all_sources() {
     find . \( -path './build*' -o -name .git -o -name .roots -o -name node_modules \) -prune -o -type f -printf '%P\n' |
-        grep -E '\.([ch]|[ch]pp|sh|bash|py|lua|go)$|^\.ci/' | sort
+        grep -E '\.([ch]|[ch]pp|sh|bash|py|lua|go)$|^\.ci/|^\.github/workflows/' | sort
 }
 
 current_paths() {
@@ -62,7 +62,7 @@ check_list() {
 }
 
 need() {
-    command -v "$1" >/dev/null || skip "$1 is not installed"
+    command -v "$1" >/dev/null || give_up "$1 is not installed"
 }
 
 # Each file is checked by itself, headers included, and findings in the files that it includes are dropped.
@@ -105,7 +105,7 @@ lint_python() {
     local ruff=$work/ruff-$ruff_version/bin/ruff
     if [ ! -x "$ruff" ]; then
         python3 -m venv "${ruff%/bin/ruff}" && "${ruff%/ruff}/pip" --quiet --disable-pip-version-check install "ruff==$ruff_version" ||
-            skip 'ruff could not be installed'
+            give_up 'ruff could not be installed'
     fi
     "$ruff" check --quiet --no-cache --config tests/lint/ruff.toml "$@"
 }
@@ -115,13 +115,18 @@ check_types() {
     mypy --strict --no-error-summary --cache-dir "$work/mypy" "$@"
 }
 
-# Each file is a program together with the worker.go beside it. Debian 12's Go is too old for the peers, so none is installed for this.
+# Each file is a program together with the worker.go beside it. Debian 12's Go is too old for the peers.
 lint_go() {
     local path
-    command -v go >/dev/null || { echo 'not checked, since go is not installed:' "$@"; return; }
+    need go
     for path; do
         (cd "$(dirname "$path")" && go vet worker.go "${path##*/}") || return
     done
+}
+
+lint_workflow() {
+    need actionlint
+    actionlint "$@"
 }
 
 # apply LINTER REGEX [EXCEPT]: runs it on the new files that match.
@@ -144,5 +149,6 @@ apply lint_lua '\.lua$'
 apply lint_python '\.py$'
 apply check_types '\.py$' '^tests/'
 apply lint_go '\.go$' '/elections/|/(worker|etcd|redislock|redsync|rueidislock)\.go' # as old as the list, which can only shrink
+apply lint_workflow '^\.github/workflows/'
 apply lint_c '\.([ch]|[ch]pp)$'
 exit "$failed"

@@ -94,3 +94,13 @@ packages_want() {
         packages_install "$name" || echo "Going on without $name."
     done
 }
+
+# conda_package NAME: installs a program that Debian lacks from conda-forge, below build/, and prints the directory that holds it.
+conda_package() {
+    local prefix=$PWD/build/conda/$1
+    if [ ! -x "$prefix/bin/$1" ]; then
+        command -v micromamba >/dev/null || { echo "$1 comes from conda-forge, and micromamba is not installed." >&2 && return 1; }
+        micromamba create -y -q -p "$prefix" -c conda-forge "$1" >&2 || return
+    fi
+    echo "$prefix/bin"
+}

@@ -38,11 +38,11 @@ fails new.sh lint_shell SC2164 '#!/bin/sh\ncd somewhere'
 fails new.lua lint_lua 'undefined variable' 'return redis.call("GET", KEY[1])'
 fails tests/new.py lint_python F401 'import os'
 fails new.py check_types no-untyped-def 'def f(x):\n    return x'
-if command -v go >/dev/null; then
-    echo 'package main' >worker.go
-    fails new.go lint_go self-assignment 'package main\nfunc main() { x := 1; x = x }'
-    rm worker.go
-fi
+echo 'package main' >worker.go
+fails new.go lint_go self-assignment 'package main\nfunc main() { x := 1; x = x }'
+rm worker.go
+mkdir -p .github/workflows
+fails .github/workflows/new.yml lint_workflow syntax-check 'on: push'
 
 # refuses_entry ENTRY MESSAGE
 refuses_entry() {

@@ -22,6 +22,7 @@ MUTABLE = ("lib", "tools", "include", "packaging")
 COPIED = (*MUTABLE, "tests", "share", "meson.build", "meson_options.txt")
 SUFFIXES = (".c", ".h", ".hpp", ".lua", ".map", ".build", ".conf")
 MOST_SEEDS = 30000
+TS_LATE = 112  # tests/support/check.h
 SEED_RANGE = 10**9  # each range of seeds has its own kind of world (tests/sim/README.md)
 BLANK = r"(?:\s|\\\n)*"  # a line continuation counts as white space
 
@@ -125,7 +126,7 @@ class Sandbox:
 
 
 def run(program, *arguments, case=""):
-    """Returns whether the program failed, and its output."""
+    """Returns the program's exit status, and its output."""
     environment = {**os.environ, "RL_TEST_CASE": case or "*"}
     try:
         done = subprocess.run(
@@ -143,7 +144,9 @@ def run(program, *arguments, case=""):
         raise Failure("NOT FOUND: the test did not end") from error
     if done.returncode == 77:
         raise Failure("NOT FOUND: the test was skipped: " + done.stdout[-200:])
-    return done.returncode != 0, done.stdout
+    if "selects no case" in done.stdout:
+        raise Failure(f"STALE: no case is called {case}")
+    return done.returncode, done.stdout
 
 
 def search_seeds(program, hints):
@@ -187,23 +190,36 @@ def attempt(mutation, sources, sandbox, seed_cache):
     control = (mutation.test, arguments, case)
     if control not in sandbox.passing:
         program = sandbox.compile(mutation.test)
-        tries = 1 if mutation.test.startswith(("sim", "unit/")) else 2  # real servers get a second try, as in run_tests.py
-        if all(run(program, *arguments, case=case)[0] for _ in range(tries)):
+        status = run(program, *arguments, case=case)[0]
+        if status == TS_LATE:  # a second try, as in run_tests.py
+            status = run(program, *arguments, case=case)[0]
+        if status:
             raise Failure(f"NOT FOUND: fails without the bug, too: {finder}")
         sandbox.passing.add(control)
     return finder
 
 
 def git(*arguments):
-    done = subprocess.run(["git", "-C", ROOT, *arguments], capture_output=True, text=True, check=False)
-    return done.stdout.split() if done.returncode == 0 else []
+    done = subprocess.run(["git", "-C", ROOT, *arguments], capture_output=True, text=True, errors="replace", check=False)
+    return done.stdout if done.returncode == 0 else ""
 
 
-def sample(mutations, sources, base):
-    """The mutations in files that differ from the commit `base`, and a twentieth that rotates with each commit."""
-    changed = set(map(Path, git("diff", "--name-only", base)))
-    turn = int((git("rev-list", "--count", "HEAD") or [0])[0]) % 20
-    return [each for i, each in enumerate(mutations) if i % 20 == turn or changed & sources.mutated(each).keys()]
+def changed_functions(base):
+    """The present text, without blanks, of each function that differs from the commit `base`."""
+    diff = git("diff", "--find-renames", "--function-context", "--unified=0", base, "--", *MUTABLE)
+    hunks = re.split(r"(?m)^(?:@@|diff --git) .*\n", diff)
+    return [without_blanks("".join(re.findall(r"(?m)^[ +](.*\n)", hunk))) for hunk in hunks]
+
+
+def sample(mutations, base):
+    """The mutations in functions that have changed, and a twentieth that rotates with each commit."""
+    functions = changed_functions(base)
+    turn = int(git("rev-list", "--count", "HEAD") or 0) % 20
+    return [
+        each
+        for i, each in enumerate(mutations)
+        if i % 20 == turn or any(without_blanks(old) in function for old, _ in each.edits for function in functions)
+    ]
 
 
 def stale(mutations, sources):
@@ -242,7 +258,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these mutations")
     parser.add_argument("--check", action="store_true", help="only check that each old text occurs exactly once")
-    parser.add_argument("--since", metavar="COMMIT", help="only those in files changed since COMMIT, and a rotating twentieth")
+    parser.add_argument("--since", metavar="COMMIT", help="only those in functions changed since COMMIT, and a rotating twentieth")
     parser.add_argument("--build-dir", type=Path, default=ROOT / "build/mutations")
     parser.add_argument("--jobs", type=int, default=1)
     options = parser.parse_args()
@@ -261,7 +277,7 @@ def main():
         print("SKIP: Lua 5.1 is not installed")
         return 77
     if options.since:
-        mutations = sample(mutations, sources, options.since)
+        mutations = sample(mutations, options.since)
 
     missed = attempt_all(mutations, sources, options.build_dir.resolve(), options.jobs)
     if missed:

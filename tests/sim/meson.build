@@ -2,7 +2,7 @@
 # The library in simulated worlds (README.md). Its own port and sockets take the place of the archive's; the scripts need Redis' Lua.
 lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', required: false, include_type: 'system')
 if not lua_dep.found()
-  test('sim', find_program('sh'), args: ['-c', 'echo "SKIP: Lua 5.1 is not installed"; exit 77'], suite: 'sim')
+  test('sim', find_program('sh'), args: ['-c', 'echo "SKIP: Lua 5.1 is not installed"; exit 77'], suite: ['sim', 'quick'])
   subdir_done()
 endif
 
@@ -23,5 +23,6 @@ sim = executable(
   dependencies: [redlatch_internal_dep, lua_dep],
 )
 test('sim', sim, args: ['1', '300'], suite: 'sim', timeout: 600)
+test('sim_quick', sim, args: ['1', '100'], suite: 'quick', timeout: 600)
 test('sim_nested', sim, args: ['8000000001', '20'], suite: 'sim', timeout: 600)
 test('replay', files('replay.sh'), args: sim, suite: 'sim', timeout: 600)

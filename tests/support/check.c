@@ -46,6 +46,30 @@ void ts_between_at(const char *file, int line, const char *what, int64_t actual,
     }
 }
 
+static int late_cases;
+static bool only_late;
+
+void ts_note_late(void)
+{
+    late_cases++;
+    print_error("time bound missed\n");
+}
+
+void ts_took_at(const char *file, int line, const char *what, int64_t actual, int64_t low, int64_t high)
+{
+    if (actual > high) {
+        ts_note_late();
+    }
+    ts_between_at(file, line, what, actual, low, high);
+}
+
+/* LeakSanitizer asks this. A case that was cut short leaks, and that report would replace TS_LATE. The repetition is checked. */
+int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void)
+{
+    return only_late;
+}
+
 /* ---- Time ------------------------------------------------------------------------------------------------------------------ */
 
 static int64_t clock_ms(clockid_t clock)
@@ -411,9 +435,15 @@ int ts_teardown(void **state)
 int ts_run_group(const char *name, const struct CMUnitTest *tests, size_t count, CMFixtureFunction setup,
                  CMFixtureFunction teardown)
 {
-    cmocka_set_test_filter(getenv("RL_TEST_CASE"));
+    late_cases = 0;
     int failed = _cmocka_run_group_tests(name, tests, count, setup, teardown);
-    return failed != 0; /* a count could be read as TS_SKIP */
+    only_late = failed > 0 && failed == late_cases;
+    return only_late ? TS_LATE : failed != 0; /* a count could be read as TS_SKIP */
+}
+
+int ts_worse_status(int a, int b)
+{
+    return a == 0 && b == 0 ? 0 : (a == 0 || a == TS_LATE) && (b == 0 || b == TS_LATE) ? TS_LATE : 1;
 }
 
 /* Every `step`-th test from `first` on. */
@@ -425,7 +455,7 @@ static int run_share(const char *name, const struct CMUnitTest *tests, size_t co
     for (size_t i = first; share != NULL && i < count; i += step) {
         share[n++] = tests[i];
     }
-    int failed = share == NULL || ts_run_group(name, share, n, setup, teardown);
+    int failed = share == NULL ? 1 : ts_run_group(name, share, n, setup, teardown);
     free(share);
     return failed;
 }
@@ -435,6 +465,10 @@ int ts_run_spread(int processes, const char *name, const struct CMUnitTest *test
 {
     pid_t parent = getpid();
     int status, failed = 0;
+    const char *pattern = getenv("RL_TEST_CASE");
+    if (pattern != NULL && strcmp(pattern, "*") != 0) {
+        return ts_run_group(name, tests, count, setup, teardown); /* a share might have none of the selected cases */
+    }
     for (int i = 0; i < processes; i++) {
         pid_t pid = fork();
         if (pid == 0) {
@@ -444,7 +478,7 @@ int ts_run_spread(int processes, const char *name, const struct CMUnitTest *test
         failed |= pid < 0;
     }
     while (wait(&status) > 0) {
-        failed |= status != 0;
+        failed = ts_worse_status(failed, WIFEXITED(status) ? WEXITSTATUS(status) : 1);
     }
     return failed;
 }

@@ -30,7 +30,8 @@
 
 /* ---- Running --------------------------------------------------------------------------------------------------------------- */
 
-enum { TS_SKIP = 77, TS_TIMED_OUT = 124, TS_DEFAULT_LIMIT_S = 60 };
+/* TS_LATE: every case that failed has only missed a time bound. No other failure is repeated by tests/run_tests.py. */
+enum { TS_SKIP = 77, TS_LATE = 112, TS_TIMED_OUT = 124, TS_DEFAULT_LIMIT_S = 60 };
 
 /* An entry for the array of tests, with the setup and teardown below. *state is NULL in the test. */
 #define ts_test(fn) TS_TEST(fn, #fn)
@@ -39,7 +40,7 @@ enum { TS_SKIP = 77, TS_TIMED_OUT = 124, TS_DEFAULT_LIMIT_S = 60 };
         (name), (fn), ts_setup_named, ts_teardown, (void *)(uintptr_t)(name)                                                       \
     }
 
-/* Runs an array of tests. Returns what main returns. RL_TEST_CASE, a name or a pattern with *, selects cases. */
+/* Runs an array of tests. Returns what main returns. RL_TEST_CASE selects cases (filter.c). */
 #define ts_run(name, tests) ts_run_group((name), (tests), sizeof(tests) / sizeof((tests)[0]), NULL, NULL)
 int ts_run_group(const char *name, const struct CMUnitTest *tests, size_t count, CMFixtureFunction setup,
                  CMFixtureFunction teardown);
@@ -47,6 +48,9 @@ int ts_run_group(const char *name, const struct CMUnitTest *tests, size_t count,
 /* The same by so many processes at once, each with its share of the tests and a setup of its own: for tests that wait most of the time. */
 int ts_run_spread(int processes, const char *name, const struct CMUnitTest *tests, size_t count, CMFixtureFunction setup,
                   CMFixtureFunction teardown);
+
+/* The exit status of a program, from those of two of its parts. */
+int ts_worse_status(int a, int b);
 
 /* The setup notes the open descriptors and the fixtures, and starts the time limit. The teardown stops the fixtures (servers,
  * proxies, hostile servers) that were started since the setup and are still there, so that no test has to stop what it started;
@@ -90,6 +94,19 @@ void ts_fail_at(const char *file, int line, const char *format, ...) __attribute
 #define ts_between(actual, low, high) ts_between_at(__FILE__, __LINE__, #actual, (int64_t)(actual), (int64_t)(low), (int64_t)(high))
 void ts_equal_at(const char *file, int line, const char *what, int64_t actual, int64_t expected);
 void ts_between_at(const char *file, int line, const char *what, int64_t actual, int64_t low, int64_t high);
+
+/* For upper bounds on real time, which a busy machine can miss: a failure counts as TS_LATE. Never use them for what shows a second
+ * holder. A duration below `low` fails like any other check, since no machine is too slow to wait. */
+#define ts_in_time(condition, ...)                                                                                                 \
+    do {                                                                                                                           \
+        if (!(condition)) {                                                                                                        \
+            ts_note_late();                                                                                                        \
+            ts_fail_at(__FILE__, __LINE__, __VA_ARGS__);                                                                           \
+        }                                                                                                                          \
+    } while (0)
+#define ts_took(actual, low, high) ts_took_at(__FILE__, __LINE__, #actual, (int64_t)(actual), (int64_t)(low), (int64_t)(high))
+void ts_note_late(void);
+void ts_took_at(const char *file, int line, const char *what, int64_t actual, int64_t low, int64_t high);
 
 /* ---- Time ------------------------------------------------------------------------------------------------------------------ */
 

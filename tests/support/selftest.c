@@ -203,6 +203,59 @@ static void test_spread(void **state)
     ts_equal(ts_fork(run_spread, text, text, sizeof text - 1, NULL), 1);
 }
 
+static void late(void **state)
+{
+    (void)state;
+    ts_took(11, 5, 10);
+}
+
+static void early(void **state)
+{
+    (void)state;
+    ts_took(4, 5, 10);
+}
+
+/* `arg` is the second case; the first is late. */
+static int run_late(int out, void *arg)
+{
+    unsetenv("CMOCKA_TEST_ABORT");
+    unsetenv("RL_TEST_CASE");
+    dup2(out, STDOUT_FILENO);
+    dup2(out, STDERR_FILENO);
+    const struct CMUnitTest tests[] = {ts_test(late), *(struct CMUnitTest *)arg};
+    int together = ts_run("inner", tests);
+    fflush(NULL);
+    return ts_run_spread(2, "inner", tests, 2, NULL, NULL) == together ? together : 2;
+}
+
+static void test_only_lateness_may_be_repeated(void **state)
+{
+    (void)state;
+    char text[8192];
+    struct CMUnitTest second[] = {ts_test(balanced), ts_test(late), ts_test(early), ts_test(leaking)};
+    for (int i = 0; i < 4; i++) {
+        ts_equal(ts_fork(run_late, &second[i], text, sizeof text, NULL), i < 2 ? TS_LATE : 1);
+    }
+}
+
+static int run_selected_cases(int out, void *pattern)
+{
+    setenv("RL_TEST_CASE", pattern, 1);
+    dup2(out, STDOUT_FILENO);
+    dup2(out, STDERR_FILENO);
+    const struct CMUnitTest tests[] = {cmocka_unit_test(balanced), cmocka_unit_test(early)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
+
+static void test_selection(void **state)
+{
+    (void)state;
+    char text[8192] = "";
+    ts_equal(ts_fork(run_selected_cases, (char[]){"bal*"}, text, sizeof text - 1, NULL), 0);
+    ts_equal(ts_fork(run_selected_cases, (char[]){"typo"}, text, sizeof text - 1, NULL), 1);
+    ts_check(strstr(text, "selects no case") != NULL, "%s", text);
+}
+
 static bool is_gone(void *path)
 {
     return access(path, F_OK) != 0;
@@ -1210,6 +1263,8 @@ int main(void)
         ts_test(test_leak_check),
         ts_test(test_failed_test_is_cleaned_up),
         ts_test(test_spread),
+        ts_test(test_only_lateness_may_be_repeated),
+        ts_test(test_selection),
         ts_test(test_time_limit),
         ts_test(test_children),
         ts_test(test_clocks),

@@ -38,6 +38,7 @@ static struct {
 } settings = {.repeat = 1, .jobs = 8};
 
 static const struct selected *running;
+static int exit_status;
 
 static void run_case(void **state)
 {
@@ -88,6 +89,7 @@ static struct job *finish_job(struct job *jobs)
         }
         printf("%s %s (%.1f s)\n", status == 0 ? "[       OK ]" : "[  FAILED  ]", job->what->name,
                (double)(ts_mono_ms() - job->start_ms) / 1000);
+        exit_status = ts_worse_status(exit_status, WIFEXITED(status) ? WEXITSTATUS(status) : 1);
         job->what->passed += status == 0;
         job->what->failed += status != 0;
         close(job->output);
@@ -146,16 +148,15 @@ static bool read_settings(int argc, char **argv)
 
 static int summarize(const struct selected *cases, int count)
 {
-    int passed = 0, failed = 0;
+    int passed = 0;
     for (int i = 0; i < count; i++) {
         passed += cases[i].passed;
-        failed += cases[i].failed;
         if (cases[i].failed > 0) {
             printf("[  FAILED  ] %s: %d of %ld runs\n", cases[i].name, cases[i].failed, settings.repeat);
         }
     }
     printf("[  PASSED  ] %d test(s).\n", passed);
-    return failed > 0;
+    return exit_status;
 }
 
 int main(int argc, char **argv)

@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: MIT
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  ci:
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    container:
+      image: debian:12
+      options: --privileged --init # the tests make network and process namespaces
+    steps:
+      - name: Install what the checkout needs
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates curl bzip2 nodejs npm
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the compatibility gate builds the releases from the history
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Run the checks
+        run: |
+          git config --global --add safe.directory "$PWD"
+          .ci/run

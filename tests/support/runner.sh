@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tests/run_tests.py repeats only a failure that identifies itself as a missed time bound, and names the cases that were skipped.
+set -euo pipefail
+runner=$(realpath "$(dirname "$0")/../run_tests.py")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+cat >once.sh <<'END'
+#!/bin/sh
+[ ! -e ran ] || exit 0
+touch ran
+printf '%b\n' "$SAY"
+exit "$STATUS"
+END
+chmod +x once.sh
+printf "project('redlatch')\ntest('once', find_program('once.sh'), suite: 'real')\ntest('other', find_program('true'), suite: 'unit')\n" >meson.build
+meson setup build >/dev/null
+
+# check STATUS OUTPUT RESULT: the first run of a test ends with this status and output, and the results have this line.
+check() {
+    rm -f build/ran
+    STATUS=$1 SAY=$2 "$runner" build log --suite real >said || true
+    grep -qx "$3" build/meson-logs/log.results || { cat said build/meson-logs/log.results && echo "expected: $3" && exit 1; }
+}
+check 1 'ERROR: both hold it' failed
+check 1 'time bound missed\nERROR: both hold it' failed
+check 112 'some program has this status' failed
+check 112 'time bound missed' 'note missed a time bound once.*'
+check 0 '[  SKIPPED ] a_case\n[  PASSED  ] 0 test(s).' skipped
+check 0 '[  SKIPPED ] a_case\n[  PASSED  ] 1 test(s).' 'note skipped: .*: a_case'
