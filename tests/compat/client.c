@@ -5,11 +5,19 @@
  *        client URLS finish NAME TOKEN             imports, extends and releases it; prints "STATUS"
  *        client URLS write KEY TOKEN FENCE VALUE   rl_fenced_set; prints "STATUS"
  *        client URLS contend NAME FILE TURNS       takes it TURNS times, and appends "in FENCE" and "out FENCE" to FILE under it
+ *        client URLS config FILE                   prints "STATUS" and each option that the file has changed (0.2)
+ *        client URLS reenter NAME                  makes nested requests of one owner, and leaves the lock held; prints what they gave (0.4)
+ *        client URLS nest NAME WANTED FILE         holds NAME until FILE exists, and then waits for WANTED, too; prints "STATUS" (0.4)
+ *        client URLS batch COUNT FILE              asks for "batch-0" ... at once, and prints "STATUS FENCE" for each; when FILE exists,
+ *                                                  releases them at once, and prints the number of releases that failed (0.4)
  *
  * Tokens come from the quorum, or with FENCE_NODE=POSITION in the environment from that server. MODE=shared or MODE=permit
- * asks for a read lock or one of 1 permits (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). */
+ * asks for a read lock or one of 1 permits (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). TTL_MS sets the ttl, and
+ * KEEP_WAITING=1 rl_request.keep_waiting. */
 #include <redlatch.h>
+#include <redlatch_event.h>
 
+#include <event2/event.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,14 +26,21 @@
 
 enum { LONG_MS = 60000, TIMEOUT_MS = 10000, SECTION_US = 500, REST_US = 3000 };
 
-static int acquire(rl_client *client, const char *name, int64_t wait_ms, rl_lock **ret_lock)
+static long setting(const char *variable, long otherwise)
+{
+    const char *value = getenv(variable); /* NOLINT(concurrency-mt-unsafe): there is one thread */
+
+    return value ? strtol(value, NULL, 10) : otherwise;
+}
+
+static rl_request request_for(const char *name, int64_t wait_ms)
 {
     rl_request request;
 
     rl_request_init(&request);
     request.name = name;
     request.name_len = strlen(name);
-    request.ttl_ms = LONG_MS;
+    request.ttl_ms = setting("TTL_MS", LONG_MS);
     request.wait_ms = wait_ms;
     request.label = "compat";
 #if RL_VERSION_NUMBER >= 300
@@ -33,6 +48,13 @@ static int acquire(rl_client *client, const char *name, int64_t wait_ms, rl_lock
     request.shared = mode && strcmp(mode, "shared") == 0;
     request.permits = mode && strcmp(mode, "permit") == 0;
 #endif
+    return request;
+}
+
+static int acquire(rl_client *client, const char *name, int64_t wait_ms, rl_lock **ret_lock)
+{
+    rl_request request = request_for(name, wait_ms);
+
 #if RL_VERSION_NUMBER >= 200
     const char *names[] = {name, getenv("WITH")}; /* NOLINT(concurrency-mt-unsafe) */
     if (names[1])
@@ -56,7 +78,7 @@ static int finish(rl_client *client, const char *name, const char *token)
     int rc = rl_lock_import(client, name, strlen(name), token, 0, &lock);
 
     if (rc == RL_OK)
-        rc = rl_extend(lock, LONG_MS, NULL);
+        rc = rl_extend(lock, setting("TTL_MS", LONG_MS), NULL);
     if (rc == RL_OK)
         return rl_release(lock);
     rl_lock_free(lock);
@@ -93,6 +115,151 @@ static int contend(rl_client *client, const char *name, const char *path, long t
     return rc;
 }
 
+#if RL_VERSION_NUMBER >= 200
+static char config_text[4096];
+
+/* Prints the words of a struct that differ, by offset. A pointer into config_text is printed as its string. */
+static void print_changes(const char *what, const void *before, const void *after, size_t size)
+{
+    for (size_t at = 0; at + sizeof(uintptr_t) <= size; at += sizeof(uintptr_t)) {
+        uintptr_t word;
+
+        if (memcmp((const char *)before + at, memcpy(&word, (const char *)after + at, sizeof word), sizeof word) == 0)
+            continue;
+        if (word - (uintptr_t)config_text < sizeof config_text)
+            printf("%s+%zu=%s\n", what, at, config_text + (word - (uintptr_t)config_text));
+        else
+            printf("%s+%zu=%llx\n", what, at, (unsigned long long)word);
+    }
+}
+
+static void read_config(const char *path)
+{
+    rl_options defaults, options;
+    rl_tls none = {0};
+    const char *urls;
+
+    rl_options_init(&defaults);
+    rl_options_init(&options);
+    printf("%d\n", rl_options_read(path, &options, config_text, sizeof config_text, &urls, NULL));
+    if (options.tls) {
+        none.size = options.tls->size;
+        print_changes("tls", &none, options.tls, sizeof none);
+    }
+    options.tls = NULL;
+    print_changes("options", &defaults, &options, sizeof options);
+}
+#endif
+
+#if RL_VERSION_NUMBER >= 400
+static void await_file(const char *path)
+{
+    fflush(stdout);
+    while (access(path, F_OK) != 0)
+        usleep(10 * REST_US);
+}
+
+static void reenter(rl_client *client, const char *name)
+{
+    rl_request request = request_for(name, 0);
+    rl_lock *outer, *inner;
+
+    request.owner = RL_OWNER_THREAD;
+    int rc = rl_acquire_with(client, &request, NULL, &outer);
+    printf("%d %s\n", rc, rc ? "-" : rl_lock_token(outer));
+    for (int i = 0; i < 3; i++) { /* The owner asks to write and to read, and then another owner asks to write. */
+        request.shared = i == 1;
+        request.owner = i == 2 ? 7 : RL_OWNER_THREAD;
+        printf("%d\n", rc = rl_acquire_with(client, &request, NULL, &inner));
+        if (rc == RL_OK && (rl_lock_fence(inner) != rl_lock_fence(outer) || rl_release(inner) != RL_OK))
+            puts("another-lock");
+    }
+    printf("%016llx\n", (unsigned long long)rl_lock_holder_id(outer));
+    rl_lock_free(outer);
+}
+
+static int nest(rl_client *client, const char *name, const char *wanted, const char *path)
+{
+    rl_request first = request_for(name, 0), second = request_for(wanted, LONG_MS);
+    rl_lock *outer, *inner;
+
+    first.owner = second.owner = RL_OWNER_THREAD;
+    second.shared = 0;
+    second.keep_waiting = (uint32_t)setting("KEEP_WAITING", 0);
+    int rc = rl_acquire_with(client, &first, NULL, &outer);
+    if (rc != RL_OK)
+        return rc;
+    await_file(path);
+    rc = rl_acquire_with(client, &second, NULL, &inner);
+    if (rc == RL_OK)
+        rc = rl_release(inner);
+    return rl_release(outer) == RL_OK ? rc : RL_LOST;
+}
+
+enum { MOST_SLOTS = 64 };
+static struct slot {
+    rl_lock *lock;
+    int status;
+} slots[MOST_SLOTS];
+static int under_way, failed_releases;
+
+static void on_acquired(int status, rl_lock *lock, const rl_report *report, void *slot)
+{
+    (void)report;
+    *(struct slot *)slot = (struct slot){lock, status};
+    under_way--;
+}
+
+static void on_released(int status, const rl_report *report, void *unused)
+{
+    (void)report, (void)unused;
+    failed_releases += status != RL_OK;
+    under_way--;
+}
+
+static void acquire_at_once(struct event_base *base, rl_async *async, const char *stem, int count)
+{
+    for (int i = 0; i < count; i++) {
+        char name[32];
+
+        snprintf(name, sizeof name, "%s-%d", stem, i);
+        rl_request request = request_for(name, 0);
+        slots[i] = (struct slot){.status = rl_async_acquire(async, &request, on_acquired, &slots[i], NULL)};
+        under_way += slots[i].status == RL_OK;
+    }
+    while (under_way)
+        event_base_loop(base, EVLOOP_ONCE);
+}
+
+static void release_at_once(struct event_base *base, int count)
+{
+    for (int i = 0; i < count; i++)
+        under_way += slots[i].lock && rl_async_release(slots[i].lock, on_released, NULL) == RL_OK;
+    while (under_way)
+        event_base_loop(base, EVLOOP_ONCE);
+}
+
+static int batch(const char *urls, const rl_options *options, int count, const char *path)
+{
+    struct event_base *base = event_base_new();
+    rl_async *async;
+
+    if (count > MOST_SLOTS || rl_async_new(base, 0, urls, options, &async, NULL) != RL_OK)
+        return 2;
+    acquire_at_once(base, async, "first", 1); /* Requests are merged only on a connection that is ready. */
+    release_at_once(base, 1);
+    acquire_at_once(base, async, "batch", count);
+    for (int i = 0; i < count; i++)
+        printf("%d %lld\n", slots[i].status, (long long)rl_lock_fence(slots[i].lock));
+    await_file(path);
+    release_at_once(base, count);
+    printf("%d\n", failed_releases);
+    rl_async_free(async);
+    event_base_free(base);
+    return 0;
+}
+#endif
+
 int main(int argc, char **argv)
 {
     rl_options options;
@@ -117,6 +284,18 @@ int main(int argc, char **argv)
         printf("%d\n", write_fenced(client, argv[3], argv[4], argv[5], argv[6]));
     else if (argc == 6 && strcmp(argv[2], "contend") == 0)
         printf("%d\n", contend(client, argv[3], argv[4], strtol(argv[5], NULL, 10)));
+#if RL_VERSION_NUMBER >= 200
+    else if (argc == 4 && strcmp(argv[2], "config") == 0)
+        read_config(argv[3]);
+#endif
+#if RL_VERSION_NUMBER >= 400
+    else if (argc == 4 && strcmp(argv[2], "reenter") == 0)
+        reenter(client, argv[3]);
+    else if (argc == 6 && strcmp(argv[2], "nest") == 0)
+        printf("%d\n", nest(client, argv[3], argv[4], argv[5]));
+    else if (argc == 5 && strcmp(argv[2], "batch") == 0)
+        status = batch(argv[1], &options, (int)strtol(argv[3], NULL, 10), argv[4]);
+#endif
     else
         status = 2;
     rl_client_free(client);

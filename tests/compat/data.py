@@ -7,7 +7,7 @@ import json
 import re
 import signal
 
-from harness import PATIENCE_S, Cluster, NotApplicable, Sentinel, Servers, background, eventually, expect, expect_equal, output
+from harness import PATIENCE_S, Cluster, Sentinel, Servers, background, eventually, expect, expect_equal, output
 
 OK, BUSY, LOST = "0", "1", "2"
 NAMES = ("plain", "account{7}", "a{b", "a}b")  # the side keys of each kind of name are named differently
@@ -122,7 +122,8 @@ def queues(old, new, servers):
 @with_one_server_and_three
 def leader_records(old, new, servers):
     def shown(version, name):
-        return json.loads(version.tool(servers, "elect", "--show", "--json", name).stdout)
+        """Empty while no quorum agrees, as when the first client has marked only some of the servers."""
+        return json.loads(version.tool(servers, "elect", "--show", "--json", name).stdout or "{}")
 
     for name in NAMES[:2]:
         last_term = 0
@@ -173,7 +174,7 @@ def canaries(old, new, servers):
 
 def sentinel_canaries(old, new):
     """Behind Sentinel the canary names the epoch."""
-    needs_0_3(old, "Sentinel URLs")
+    old.require("0.3", "Sentinel URLs")
     with Sentinel(epoch=17) as servers:
         check_canaries(old, new, servers)
 
@@ -201,7 +202,7 @@ def check_placeholders(old, new, cluster):
 
 def cluster_canaries(old, new):
     """Each shard has a canary under a key of its own. A hash tag in the prefix changes these keys."""
-    needs_0_3(old, "Cluster URLs")
+    old.require("0.3", "Cluster URLs")
     with Cluster() as servers:
         for prefix in ("rl:", "{app}:"):
             servers.command("FLUSHALL")
@@ -302,15 +303,10 @@ def holder_lists(old, new):
         eventually(lambda: len(set(servers.command("GET", "rl:job"))) == 1, "its top-up over a list of reservations")
 
 
-def needs_0_3(old, feature):
-    if not old.since("0.3"):
-        raise NotApplicable(f"it has no {feature}")
-
-
 @with_one_server_and_three
 def holder_lists_are_shared(old, new, servers):
     """Each version lists, respects, joins, extends and releases the readers and permits of the other."""
-    needs_0_3(old, "holder lists")
+    old.require("0.3", "holder lists")
 
     def holders(version):
         listed = status_of(version, servers, "job")["holders"]
@@ -336,7 +332,7 @@ def holder_lists_are_shared(old, new, servers):
 
 def reservations_in_holder_lists(old, new):
     """One version's release reserves a permit for the other's paused waiter. That keeps the permit, and lets readers in."""
-    needs_0_3(old, "holder lists")
+    old.require("0.3", "holder lists")
     for waiter, other in ((old, new), (new, old)):
         with Servers(1) as servers:
             _, token, _ = other.client(servers.urls, "hold", "job")
@@ -352,6 +348,98 @@ def reservations_in_holder_lists(old, new):
                 finally:
                     process.send_signal(signal.SIGCONT)
                 expect_equal(process.communicate(timeout=PATIENCE_S)[0].strip(), OK, f"the waiter of {waiter.name}")
+
+
+def marked_holder_lists(old, new):
+    """HL5. A script that finds the mark trusts the count and the order, whichever version has written the list."""
+    old.require("0.3", "holder lists")
+
+    def check_list(tokens):
+        lines = servers.command("GET", "rl:job")[0].splitlines()[1:]
+        if marked := bool(lines) and lines[0].startswith("0 r 0"):
+            expect_equal(lines.pop(0), f"0 r 0{len(tokens)}", "the mark")
+            ends = [int(line.split()[0]) for line in lines]
+            expect_equal(ends, sorted(ends), "the ends in a marked list")
+            expect(all(line.split()[1] == "r" for line in lines), f"a marked list has more than readers: {lines}")
+        expect_equal(sorted(line.split()[2] for line in lines), sorted(tokens), "the tokens in the list")
+        return marked
+
+    for first, second in ((old, new), (new, old)):
+        with Servers(1) as servers:
+            tokens = []
+            # The third and fourth readers belong at the front and in the middle.
+            for version, ttl_s in (first, 300), (first, 500), (second, 100), (second, 400):
+                tokens.append(version.client(servers.urls, "hold", "job", env={**SHARED, "TTL_MS": f"{ttl_s}000"})[1])
+                expect(check_list(tokens) or version is new or not old.since("0.4"), f"{old.name} did not mark its list")
+            for version in (first, second):
+                expect_equal(len(status_of(version, servers, "job")["holders"]), 4, f"the readers that {version.name} lists")
+                expect_equal(version.client(servers.urls, "hold", "job")[0], BUSY, f"a writer of {version.name}")
+            tokens.append(second.client(servers.urls, "hold", "job", env=PERMIT)[1])
+            for version, index in (first, 0), (second, 3), (second, 0), (first, 1), (second, 0):
+                check_list(tokens)
+                said = version.client(servers.urls, "finish", "job", tokens.pop(index), env={"TTL_MS": "450000"})
+                expect_equal(said, [OK], f"{version.name} extends and releases a line")
+            expect_equal(servers.command("EXISTS", "rl:job"), ["0"], "the key after the last release")
+
+
+def batches(old, new):
+    """S6.5 and S8.9. One version's merged grants and releases respect the other's locks and counters, and serve its waiters."""
+    old.require("0.4", "batches")
+    count = 24
+
+    def script_calls():
+        return sum(map(int, re.findall(r"cmdstat_eval(?:sha)?:calls=(\d+)", servers.command("INFO", "commandstats")[0])))
+
+    for batcher, other in ((old, new), (new, old)):
+        with Servers(1) as servers, contextlib.ExitStack() as stack:
+            go, journal = servers.directory / "go", servers.directory / "journal"
+            ahead = fence_of_a_turn(other, servers, "batch-3") + HOUR_US
+            put_counters_ahead(servers)
+            _, token, _ = other.client(servers.urls, "hold", "batch-5")
+            servers.command("CONFIG", "RESETSTAT")
+            process = stack.enter_context(batcher.start_client(servers.urls, "batch", count, go))
+            statuses, fences = zip(*(process.stdout.readline().split() for _ in range(count)), strict=True)
+            merges = "redis_version:6.0." not in servers.command("INFO", "server")[0]
+            expect(script_calls() < count or not merges, f"{batcher.name} merged no grants")
+            expect_equal(list(statuses), [BUSY if i == 5 else OK for i in range(count)], f"the batch of {batcher.name}")
+            expect(int(fences[3]) > ahead, f"{batcher.name} gave the token {fences[3]} after {ahead}")
+            expect_equal(other.client(servers.urls, "hold", "batch-7")[0], BUSY, f"{other.name} tries a lock of the batch")
+            expect(status_of(other, servers, "batch-7")["fence"] >= int(fences[7]), f"{other.name} does not see a batch's counter")
+            waiter = stack.enter_context(other.start_client(servers.urls, "contend", "batch-3", journal, 1))
+            eventually(lambda servers=servers: servers.command("ZCARD", "{rl:batch-3}:queue") == ["1"], "a waiter in the queue")
+            servers.command("CONFIG", "RESETSTAT")
+            go.touch()
+            expect_equal(process.communicate(timeout=PATIENCE_S)[0].strip(), "0", f"the failed releases of {batcher.name}")
+            expect_equal(waiter.communicate(timeout=PATIENCE_S)[0].strip(), OK, f"the waiter of {other.name}")
+            expect("cmdstat_publish" in servers.command("INFO", "commandstats")[0], f"the batch of {batcher.name} woke nobody")
+            expect(int(journal.read_text().split()[1]) > int(fences[3]), f"the token of {other.name} fell after a batch")
+            expect_equal(servers.command("KEYS", "rl:batch-*"), ["rl:batch-5"], "the locks that are left")
+            expect_equal(other.client(servers.urls, "finish", "batch-5", token), [OK], f"{other.name} releases")
+
+
+def state_files(old, new):
+    """M3 and M4. A package upgrade runs one version's pre-stop and the other's post-start."""
+    old.require("0.4", "state file")
+    for before, after in ((old, new), (new, old)):
+        with Servers(1) as servers:
+            state = ("--state", servers.directory / "state", "0:app:")
+
+            def tries(name, servers=servers):
+                requests = itertools.product((old, new), ("rl:", "app:"))
+                options = ("-n", "-t", "600s", "--trust", "strict", "--prefix")
+                return {version.tool(servers, "run", *options, prefix, name, "true").returncode for version, prefix in requests}
+
+            for prefix in ("rl:", "app:"):
+                before.tool_output(servers, "trust", "--prefix", prefix, "--vouch", "-y")
+                before.tool_output(servers, "lock", "--prefix", prefix, "-t", "600s", "held")
+            before.tool_output(servers, "pre-stop", *state)
+            servers.restart()
+            after.tool_output(servers, "post-start", *state)
+            expect_equal((tries("free"), tries("held")), ({0}, {75}), f"after the post-start of {after.name}")
+            servers.restart()
+            exits = [version.tool(servers, "post-start", *state).returncode for version in (after, before)]
+            expect(exits[0] == exits[1] != 0, f"without a state file, post-start exits with {exits}")
+            expect_equal(tries("free"), {75}, f"in the grace period that the post-start of {after.name} began")
 
 
 def fence_node(old, new):
@@ -404,4 +492,4 @@ def beside_a_sentinel_url(old, new):
 CHECKS = [held_locks_and_their_tokens, accepted_names_stay_valid, token_files, fence_counters, store_records]
 CHECKS += [queues, leader_records, canaries, pinned_settings, mixed_fleet, fence_node, documented_acl, beside_a_sentinel_url]
 CHECKS += [readers_and_permits, holder_lists, holder_lists_are_shared, reservations_in_holder_lists]
-CHECKS += [sentinel_canaries, cluster_canaries]
+CHECKS += [sentinel_canaries, cluster_canaries, marked_holder_lists, batches, state_files]

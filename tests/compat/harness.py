@@ -55,10 +55,11 @@ def output(*command, env=None):
 
 
 def eventually(condition, what):
-    end = time.monotonic() + PATIENCE_S
+    end, pause = time.monotonic() + PATIENCE_S, 0.01
     while not condition():
         expect(time.monotonic() < end, f"waited in vain for {what}")
-        time.sleep(0.01)
+        time.sleep(pause)
+        pause = min(1.5 * pause, 0.2)  # Most conditions start a process.
 
 
 @contextlib.contextmanager
@@ -111,15 +112,22 @@ class Version:
         """Whether this release is that one or a later one."""
         return [*map(int, self.name.split("."))] >= [*map(int, release.split("."))]
 
+    def require(self, release, feature):
+        if not self.since(release):
+            raise NotApplicable(f"it has no {feature}")
+
     def flags(self, *packages):
         return output("pkg-config", "--cflags", "--libs", *packages, env=self.env).split()
 
     def build_client(self):
-        output("cc", "-D_GNU_SOURCE", HERE / "client.c", "-o", self.client_path, *self.flags("redlatch"))
+        output("cc", "-D_GNU_SOURCE", HERE / "client.c", "-o", self.client_path, *self.flags("redlatch-event", "libevent_core"))
 
     def client(self, urls, *arguments, env=None):
         """The words that tests/compat/client.c prints."""
         return output(self.client_path, urls, *arguments, env={**self.env, **(env or {})}).split()
+
+    def start_client(self, urls, *arguments, env=None):
+        return background(self.client_path, urls, *arguments, env={**self.env, **(env or {})})
 
     @property
     def tool_path(self):
@@ -179,6 +187,12 @@ class Servers:
 
     def __exit__(self, *_):
         self.stack.close()
+
+    def restart(self):
+        """A clean restart, which keeps the data. The servers share a directory, so this is for a single one."""
+        self.command("SHUTDOWN", "SAVE")
+        eventually(lambda: not self.sockets[0].exists(), "the server's end")
+        self.start(self.stack)
 
     def command(self, *arguments):
         """The reply of each server."""

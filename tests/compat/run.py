@@ -16,12 +16,14 @@ import time
 from pathlib import Path
 
 import data
+import owners
 import programs
 import tool
 from harness import HERE, ROOT, Broken, NotApplicable, Version, run
 
 NEEDED = ("git", "meson", "c++", "abidiff", "redis-cli", "redis-server")
-MOSTLY_IDLE = (programs.binaries_run, data.sentinel_canaries, data.cluster_canaries)  # These run beside the others.
+# These run beside the others.
+MOSTLY_IDLE = (programs.binaries_run, data.sentinel_canaries, data.cluster_canaries, owners.deadlock_records, owners.nested_runs)
 
 
 def releases():
@@ -66,7 +68,8 @@ def main():
         print("SKIP:", reason)
         return 77
     pattern = os.environ.get("RL_TEST_CASE", "*")
-    checks = [check for module in (programs, tool, data) for check in module.CHECKS if fnmatch.fnmatch(check.__name__, pattern)]
+    modules = (programs, tool, data, owners)
+    checks = [check for module in modules for check in module.CHECKS if fnmatch.fnmatch(check.__name__, pattern)]
     if not checks or not releases():
         sys.exit("there is nothing to check")
 

@@ -4,17 +4,52 @@
 import copy
 import json
 import re
+import socket
+import tempfile
+from pathlib import Path
 
-from harness import Servers, eventually, expect, output, run
+from harness import Sentinel, Servers, eventually, expect, expect_equal, output, run
 
 SAMPLES = {"TIME": "2s", "SIGNAL": "TERM", "N": "1", "K": "2", "URLS": "redis://127.0.0.1", "ID": "0123456789abcdef"}
 CONFIG = "prefix = app:\nquorum = 2\nfence = quorum\nfence_node = 1\ntrust = auto\nmax_ttl_ms = 90000\ndrift_ppm = 20000\n"
 CONFIG += "node_timeout_ms = 10000  # a comment\n"
+# A value other than the default for each config key. A key that is not listed gets 1234.
+VALUES = {"fence": "node", "trust": "strict", "queue": "off", "proxy": "true", "verify": "chain", "min_version": "1.3"}
+VALUES |= {"address_map": "10.0.0.1:1=gateway:2"}
+
+
+def config_keys_mean_the_same(old, new):
+    """The release's program reads each of its keys into the same field with the new library."""
+    old.require("0.2", "config files")
+    tables = "".join(path.read_text() for path in old.source.glob("lib/**/*.c") if "config" in path.name or "set" in path.name)
+    keys = re.findall(r"\{(?:OPTION|TLS)\((\w+)\),", tables) or re.findall(r"(\w+) =", CONFIG)
+    expect(len(keys) > 25 or not old.since("0.3"), "the config keys of the release were not found")
+    with tempfile.NamedTemporaryFile("w") as config:
+        for key in keys:
+            Path(config.name).write_text(f"urls = unix:///unused\n{key} = {VALUES.get(key, 1234)}\n")
+            before, after = (old.client("unix:///unused", "config", config.name, env=version.env) for version in (old, new))
+            expect(before[0] == "0" and before[1:], f"the release does not read {key}: {before}")
+            expect_equal(after, before, f"the config key {key}")
+
+
+def sentinel_settings(old, new):
+    """The parameters of a Sentinel URL, and an address map as a flag and as a config key. Nothing listens at the URL's own port."""
+    old.require("0.4", "address map")
+    with Sentinel(epoch=0) as servers, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        mapping, config = f"{address}=127.0.0.1:{servers.sentinel_port}", servers.directory / "mapped.conf"
+        config.write_text(f"urls = redis+sentinel://{address}/locks?sentinel_tls=false\naddress_map = {mapping}\n")
+        flag = ("--urls", f"redis+sentinel://{address}/locks", "--address-map", mapping)
+        for options in (flag, ("--config", config), ("--urls", f"{servers.urls}?sentinels=1")):
+            for version in (old, new):
+                done = version.tool(servers, "run", "-n", *options, "job", "true", env={"REDLATCH_URLS": ""})
+                expect_equal(done.returncode, 0, f"{version.name} with {options}: {done.stderr}")
 
 
 def flags_are_accepted(old, new):
     """Each flag of the release's help, with a value of its kind, gets past the parser to --help."""
-    commands = re.findall(r"^  ([a-z]+) ", output(old.tool_path, "help", env=old.env), re.MULTILINE)
+    commands = re.findall(r"^  ([a-z][a-z-]*) ", output(old.tool_path, "help", env=old.env), re.MULTILINE)
     expect(commands, "the help of the release lists no commands")
     for command in commands:
         flags = re.findall(r"^  (-\w)? +(--[a-z-]+)(?: (\S+))?", output(old.tool_path, "help", command, env=old.env), re.MULTILINE)
@@ -35,7 +70,7 @@ def shape(value, path=""):
     return {f"{path}: {type(value).__name__}"}
 
 
-def transcript(version):
+def transcript(version, release):
     """What a script sees when it uses every command: a set of facts, without the values that differ between runs."""
     facts = set()
     with Servers(3) as servers:
@@ -65,6 +100,10 @@ def transcript(version):
         step("busy", "run", "-n", "--status-fd", "1", "job", "true", keep=digits)
         step("busy, own code", "run", "-n", "--exit-busy", "9", "job", "true")
         step("wait in vain", "wait", "-w", "100ms", "job")
+        if release.since("0.4"):
+            step("flock's flags", "run", "-x", "-E", "9", "--timeout", "0.05", "job", "true")
+            step("no state file named", "pre-stop")
+            step("no failover command", "handover")
         step("extend", "extend", "-t", "60s", "job", env=token)
         step("all", "status", "--all", "--json")
         holder = json.loads(step("held", "status", "--json", "job"))["locks"][0]["id"]
@@ -95,12 +134,12 @@ def scripts_see_the_same(old, new):
     """With the new tool, and with the release's tool on the new library. Fields may be added."""
     upgraded = copy.copy(old)
     upgraded.env = new.env
-    expected = transcript(old)
+    expected = transcript(old, old)
     landmarks = {"run: exit 0", "busy: exit 75", "lost: exit 79", "config: exit 0"}
     expect(landmarks <= expected, f"the release's own transcript lacks {landmarks - expected}")
     for what, version in (("the new tool", new), ("the old tool on the new library", upgraded)):
-        facts = transcript(version)
+        facts = transcript(version, old)
         expect(expected <= facts, f"{what} lacks {sorted(expected - facts)}, and has {sorted(facts - expected)}")
 
 
-CHECKS = [flags_are_accepted, scripts_see_the_same]
+CHECKS = [flags_are_accepted, scripts_see_the_same, config_keys_mean_the_same, sentinel_settings]
