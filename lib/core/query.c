@@ -84,8 +84,8 @@ bool rli_query_read_found(const struct rli_query *query, uint32_t node, const st
     struct rli_found *found = query->result;
 
     (void)node;
-    found->length = answer->leader_len < RLI_MAX_FOUND ? answer->leader_len : RLI_MAX_FOUND;
-    memcpy(found->text, answer->leader, found->length);
+    found->length = answer->payload_len < RLI_MAX_FOUND ? answer->payload_len : RLI_MAX_FOUND;
+    memcpy(found->text, answer->payload, found->length);
     found->text[found->length] = '\0';
     return true;
 }

@@ -110,8 +110,8 @@ struct rli_answer {
     uint16_t permit;        /* with `reserved`: the reserved one. With `explains`: the next free one above ours ... */
     uint16_t lowest_permit; /* ... and the lowest free one; RL_MAX_PERMITS for none */
     uint32_t name;          /* HELD_BY_OTHER: which of several names is held: 1 + its place; 0: there is one */
-    const char *leader;     /* YES to RLI_LEADER (view.h) and RLI_FIND (query.h): what the script says */
-    size_t leader_len;
+    const char *payload;    /* YES to RLI_LEADER, RLI_FIND and RLI_EDGES: the text of the script, ended by NUL */
+    size_t payload_len;
     const char *text; /* the server's words, not ended by NUL, valid during the call that hands over the answer; or NULL */
     size_t text_len;
 };

@@ -96,7 +96,7 @@ static bool read_writer(const struct rli_query *query, uint32_t node, const stru
     struct rli_edge *edge = query->result;
 
     (void)node;
-    edge->writer = answer->leader_len ? rli_digest(answer->leader, answer->leader_len) : 0;
+    edge->writer = answer->payload_len ? rli_digest(answer->payload, answer->payload_len) : 0;
     return true;
 }
 
@@ -115,7 +115,7 @@ static struct rli_op *writer_query(const struct rli_op *op, struct rli_edge *edg
 static bool read_holder(const struct rli_query *query, uint32_t node, const struct rli_answer *answer)
 {
     struct rli_edge *edge = query->result;
-    const char *reply = answer->leader, *space = strchr(reply, ' ');
+    const char *reply = answer->payload, *space = strchr(reply, ' ');
     uint32_t permit = (uint32_t)strtoul(reply, NULL, 10) % RL_MAX_PERMITS;
 
     (void)node;
@@ -158,14 +158,14 @@ static bool read_pass_edges(const struct rli_query *query, uint32_t node, const 
     struct pass *pass = query->result;
 
     (void)node;
-    rli_graph_merge(&pass->graph, pass->graph.keys[pass->index - 1], answer->leader, answer->leader_len);
+    rli_graph_merge(&pass->graph, pass->graph.keys[pass->index - 1], answer->payload, answer->payload_len);
     return true;
 }
 
 static bool read_edges(const struct rli_query *query, uint32_t node, const struct rli_answer *answer)
 {
     (void)node;
-    rli_graph_merge(query->result, 0, answer->leader, answer->leader_len);
+    rli_graph_merge(query->result, 0, answer->payload, answer->payload_len);
     return true;
 }
 

@@ -66,7 +66,7 @@ static uint32_t keepers(const struct rli_view *view, const struct rli_terms *ter
 
 bool rli_view_add(struct rli_view *view, const struct rli_terms *terms, uint32_t node, const struct rli_answer *answer)
 {
-    const char *text = answer->leader, *end = text + answer->leader_len, *line = memchr(text, '\n', answer->leader_len), *label;
+    const char *text = answer->payload, *end = text + answer->payload_len, *line = memchr(text, '\n', answer->payload_len), *label;
     uint64_t holder;
     int64_t left;
     char *at;

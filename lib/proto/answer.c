@@ -250,8 +250,8 @@ struct rli_answer rli_answer_from_reply(enum rli_kind kind, const struct rli_rep
     if (answer.outcome == RL_NODE_YES && rli_kind_is(kind, RLI_HAS_FENCE))
         answer.fence = reply->integer;
     if (answer.outcome == RL_NODE_YES && (kind == RLI_LEADER || kind == RLI_FIND || kind == RLI_EDGES)) {
-        answer.leader = reply->text;
-        answer.leader_len = reply->text_len;
+        answer.payload = reply->text;
+        answer.payload_len = reply->text_len;
     }
     answer.reserved = answer.outcome == RL_NODE_YES && kind == RLI_PLACE;
     if (answer.outcome == RL_NODE_HELD_BY_OTHER && rli_kind_is(kind, RLI_ENQUEUES))

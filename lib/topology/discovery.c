@@ -260,7 +260,7 @@ static const char *keep_text(char **at, const char *text, size_t length)
 RLI_COLD static bool hold(struct rli_discovery *d, struct rli_request *request, const struct rli_answer *answer,
                           const int64_t *values, uint32_t value_count, rli_instant now)
 {
-    size_t texts_size = answer->text_len + 1 + answer->holder_len + 1 + answer->leader_len + 1;
+    size_t texts_size = answer->text_len + 1 + answer->holder_len + 1 + answer->payload_len + 1;
     struct rli_held_reply *held = rli_calloc(sizeof *held + value_count * sizeof *values + texts_size);
 
     if (!held)
@@ -269,7 +269,7 @@ RLI_COLD static bool hold(struct rli_discovery *d, struct rli_request *request, 
     char *texts = (char *)(held->values + value_count);
     held->answer.text = keep_text(&texts, answer->text, answer->text_len);
     held->answer.holder = keep_text(&texts, answer->holder, answer->holder_len);
-    held->answer.leader = keep_text(&texts, answer->leader, answer->leader_len);
+    held->answer.payload = keep_text(&texts, answer->payload, answer->payload_len);
     if (value_count)
         memcpy(held->values, values, value_count * sizeof *values);
     *d->last_held = held;

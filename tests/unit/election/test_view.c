@@ -19,7 +19,7 @@ static void begin(uint32_t nodes)
 /* A node's answer, asked at T0. */
 static bool says(uint32_t node, const char *text, size_t length)
 {
-    struct rli_answer answer = {.outcome = RL_NODE_YES, .sent = T0, .at = T0, .leader = text, .leader_len = length};
+    struct rli_answer answer = {.outcome = RL_NODE_YES, .sent = T0, .at = T0, .payload = text, .payload_len = length};
     return rli_view_add(&view, &terms, node, &answer);
 }
 
