@@ -5,11 +5,13 @@
  * owner holds, and reads the edges that it can reach. Then it judges the graph.
  *
  * What it reads may be stale, so a cycle is confirmed by a probe (N7). A wait's probe changes only between passes, and a pass
- * checks each fact anew before it publishes it. So an edge that carries a probe was true at some time after the probe was made. */
+ * checks each fact anew before it publishes it. So an edge that carries a probe was true at some time after the probe was made.
+ * A lock may be broken without its holder's knowledge, so an edge carries a probe only if the servers have just shown its holder. */
 #include "deadlock/detector.h"
 
 #include "env/text.h"
 #include "os/port.h"
+#include "os/thread_id.h"
 #include "proto/digest.h"
 
 #include <assert.h>
@@ -28,8 +30,10 @@ enum { KEY_SIZE = RL_MAX_PREFIX + 40, CYCLE_SIZE = 4096 };
 struct held_name {
     rl_lock *lock;   /* of an enclosing holder, only its key */
     uint64_t holder; /* its id */
+    uint64_t key;    /* a digest of the name's key */
     uint32_t place;  /* among the lock's names */
     bool is_enclosing, published;
+    bool needs_proof; /* Each pass asks the servers for the holder: it is enclosing, or the name may be in a cycle. */
 };
 
 enum stage { IDLE, PUBLISHING, VERIFYING, READING };
@@ -51,6 +55,8 @@ struct rli_wait {
     struct rli_op *op;
     rli_list_locks_fn *list_locks;
     void *owner;
+    uint64_t owner_id; /* the request's number, or the thread's id */
+    bool owner_is_thread;
     uint32_t wanted_mode;
     bool gives_up;
     struct held_name *held;
@@ -131,7 +137,7 @@ static struct rli_op *holder_query(struct rli_engine *engine, const struct held_
     char id[17];
 
     snprintf(id, sizeof id, "%016" PRIx64, held->holder);
-    return with_reader(rli_op_new_edges(engine, rli_lock_first_key(held->lock), false, "holder", id), read_holder, edge);
+    return with_reader(rli_op_new_edges(engine, rli_lock_key_at(held->lock, held->place), false, "holder", id), read_holder, edge);
 }
 
 static void print_name(char to[RLI_EDGE_NAME], const rl_lock *lock, struct rli_name key)
@@ -142,15 +148,17 @@ static void print_name(char to[RLI_EDGE_NAME], const rl_lock *lock, struct rli_n
 /* A life of 0 removes the edge. */
 static struct rli_op *put_query(const struct rli_wait *wait, struct held_name *held, rli_span life)
 {
-    struct rli_name key = rli_lock_key_at(held->lock, held->place);
-    struct rli_edge *edge = &wait->pass->edge;
+    struct rli_edge edge = wait->pass->edge;
     char text[24 + RLI_EDGE_TEXT];
 
-    edge->holder = held->holder;
-    print_name(edge->held_name, held->lock, key);
-    rli_edge_write(edge, text + snprintf(text, 24, "%" PRId64 " ", life / RLI_MS));
+    edge.holder = held->holder;
+    edge.probe = held->needs_proof ? edge.probe : 0;
+    if (!held->is_enclosing)
+        snprintf(edge.owner, sizeof edge.owner, "%s %" PRIu64, wait->owner_is_thread ? "thread" : "owner", wait->owner_id);
+    print_name(edge.held_name, held->lock, rli_lock_key_at(held->lock, held->place));
+    rli_edge_write(&edge, text + snprintf(text, 24, "%" PRId64 " ", life / RLI_MS));
     held->published = life > 0;
-    return edges_query(wait->detector->engine, digest_of(key), "put", text);
+    return edges_query(wait->detector->engine, held->key, "put", text);
 }
 
 static bool read_pass_edges(const struct rli_query *query, uint32_t node, const struct rli_answer *answer)
@@ -222,11 +230,11 @@ static struct rli_op *publish(struct rli_wait *wait, bool answered, rli_instant 
 
     while (pass->index < wait->held_count) {
         struct held_name *held = &wait->held[pass->index];
-        if (held->is_enclosing && pass->stage != VERIFYING) {
+        if (held->needs_proof && pass->stage != VERIFYING) {
             pass->stage = VERIFYING;
             return holder_query(wait->detector->engine, held, &pass->edge);
         }
-        bool is_held = held->is_enclosing ? answered : describe_own_lock(&pass->edge, held->lock, now);
+        bool is_held = (answered || !held->needs_proof) && (held->is_enclosing || describe_own_lock(&pass->edge, held->lock, now));
         pass->stage = PUBLISHING;
         pass->index++;
         if (is_held || held->published)
@@ -310,9 +318,9 @@ static void report(struct rli_wait *wait, uint64_t deadlock, rli_instant now)
         rl_log_record *record = rli_note(wait->op->lock, RL_LOG_DEADLOCK, now);
         char text[RLI_EDGE_TEXT];
 
-        snprintf(text, sizeof text, "%s%s%s(%016" PRIx64 ") holds %s and waits for %s%s", i ? "; " : "", edge->label,
-                 *edge->label ? " " : "", edge->holder, edge->held_name, cycle[(i + 1) % length]->held_name,
-                 edge->writer ? " behind a writer" : "");
+        snprintf(text, sizeof text, "%s%s%s(%016" PRIx64 "%s%s) holds %s and waits for %s%s", i ? "; " : "", edge->label,
+                 *edge->label ? " " : "", edge->holder, *edge->owner ? ", " : "", edge->owner, edge->held_name,
+                 cycle[(i + 1) % length]->held_name, edge->writer ? " behind a writer" : "");
         rli_line_add(&line, text);
         if (!record)
             continue;
@@ -377,6 +385,9 @@ static void end_pass(struct rli_wait *wait, rli_instant now)
     detector->calls += pass->calls - wait->calls;
     wait->calls = pass->calls;
     wait->took = rli_until(now, pass->begun);
+    for (size_t i = 0; i < wait->held_count; i++)
+        for (uint32_t k = 0; k < pass->graph.key_count; k++)
+            wait->held[i].needs_proof |= wait->held[i].key == pass->graph.keys[k];
     judge(wait, now);
     rli_graph_free(&pass->graph);
     pass->stage = IDLE;
@@ -406,6 +417,8 @@ static bool prepare_passes(struct rli_wait *wait)
         edge->wanted_keys[edge->wanted_count] = digest_of(rli_lock_key_at(wanted, edge->wanted_count));
     print_name(edge->wanted_name, wanted, rli_lock_first_key(wanted));
     wait->list_locks(wait, wait->owner);
+    for (struct held_name *held = wait->held; held && held < wait->held + wait->held_count; held++)
+        held->key = digest_of(rli_lock_key_at(held->lock, held->place));
     return true;
 }
 
@@ -431,6 +444,7 @@ static bool free_query(struct rli_op *query, rli_instant now)
 
 static void start_query(struct rli_wait *wait, struct rli_op *query, rli_instant now)
 {
+    wait->detector->next_call = rli_max(wait->detector->next_call, now - BURST) + CALL_SPACING;
     query->owner = wait;
     query->done = query_done;
     rli_op_start(query, now);
@@ -456,7 +470,6 @@ static void advance(struct rli_wait *wait, rli_instant now)
         return;
     }
     pass->calls++;
-    detector->next_call = rli_max(detector->next_call, now - BURST) + CALL_SPACING;
     start_query(wait, pass->query, now);
 }
 
@@ -510,7 +523,7 @@ static void add_enclosing(struct rli_wait *wait, const rl_enclosing *enclosing)
 
     if (!lock)
         return;
-    add_name(wait, (struct held_name){.lock = lock, .holder = enclosing->holder, .is_enclosing = true});
+    add_name(wait, (struct held_name){.lock = lock, .holder = enclosing->holder, .is_enclosing = true, .needs_proof = true});
     rli_lock_unref(lock);
 }
 
@@ -531,6 +544,8 @@ struct rli_wait *rli_wait_begin(struct rli_detector *detector, struct rli_op *op
                               .op = op,
                               .list_locks = list_locks,
                               .owner = owner,
+                              .owner_id = request->owner == RL_OWNER_THREAD ? rli_thread_id() : request->owner,
+                              .owner_is_thread = request->owner == RL_OWNER_THREAD,
                               .wanted_mode = request->permits ? RLI_EDGE_PERMIT + request->permits - 1 : request->shared,
                               .gives_up = !request->keep_waiting,
                               .due = rli_add(rli_now(), INTERVAL),
@@ -551,27 +566,36 @@ const char *rli_wait_take_cycle(struct rli_wait *wait)
     return is_new ? wait->cycle : NULL;
 }
 
-/* Nobody waits for the replies to the removals: an edge that stays expires. */
+/* The removals go out at once, ahead of the caller's next request, so they may borrow only one burst from the rate limit. Nobody
+ * waits for their replies: an edge that stays expires. */
+static void remove_edges(struct rli_wait *wait, bool needs_proof, rli_instant now)
+{
+    for (size_t i = 0; i < wait->held_count && wait->detector->next_call < now + BURST; i++) {
+        struct held_name *held = &wait->held[i];
+        struct rli_op *removal = held->published && held->needs_proof == needs_proof ? put_query(wait, held, 0) : NULL;
+        if (removal)
+            start_query(wait, removal, now);
+        free_query(removal, now);
+    }
+}
+
 bool rli_wait_end(struct rli_wait *wait)
 {
     struct rli_detector *detector = wait->detector;
     bool sends = wait->pass != NULL;
     rli_instant now = sends ? rli_now() : RLI_GONE;
 
-    if (wait->pass)
+    if (wait->pass) {
         free_query(wait->pass->query, now);
-    for (size_t i = 0; i < wait->held_count; i++) {
-        struct rli_op *removal = wait->pass && wait->held[i].published ? put_query(wait, &wait->held[i], 0) : NULL;
-        if (removal)
-            start_query(wait, removal, now);
-        free_query(removal, now);
-        rli_lock_unref(wait->held[i].lock);
+        remove_edges(wait, true, now); /* first: left in a cycle, an edge would never echo a probe */
+        remove_edges(wait, false, now);
+        rli_graph_free(&wait->pass->graph);
     }
+    for (size_t i = 0; i < wait->held_count; i++)
+        rli_lock_unref(wait->held[i].lock);
     rli_heap_set(&detector->timers, &wait->timer, RLI_NEVER);
     detector->waits--;
     detector->calls -= wait->calls;
-    if (wait->pass)
-        rli_graph_free(&wait->pass->graph);
     rli_free(wait->pass);
     rli_free(wait->held);
     rli_free(wait->cycle);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* edge.c - the text of an edge. Its fields are separated by tabs, and numbers are hexadecimal:
- *     wait, holder, version, probe, writer, held mode, wanted mode, flags, held name, wanted name, label, wanted keys
+ *     wait, holder, version, probe, writer, held mode, wanted mode, flags, held name, wanted name, label, wanted keys[, owner]
  * The ids have 16 digits, as has each wanted key. */
 #include "deadlock/edge.h"
 
@@ -17,10 +17,13 @@ size_t rli_edge_write(const struct rli_edge *edge, char text[RLI_EDGE_TEXT])
         edge->wait, edge->holder, edge->version, edge->probe, edge->writer, edge->held_mode, edge->wanted_mode,
         (edge->gives_up ? GIVES_UP : 0U) | (edge->deadlocked ? DEADLOCKED : 0U), edge->held_name, edge->wanted_name, edge->label);
 
-    _Static_assert(8 * (ID_DIGITS + 1) + 2 * RLI_EDGE_NAME + RL_MAX_LABEL + 1 + RL_MAX_NAMES * ID_DIGITS < RLI_EDGE_TEXT,
+    _Static_assert(8 * (ID_DIGITS + 1) + 2 * RLI_EDGE_NAME + RL_MAX_LABEL + 1 + RL_MAX_NAMES * ID_DIGITS + RLI_EDGE_OWNER <
+                       RLI_EDGE_TEXT,
                    "it fits");
     for (uint32_t i = 0; i < edge->wanted_count; i++)
         length += snprintf(text + length, (size_t)(RLI_EDGE_TEXT - length), "%016" PRIx64, edge->wanted_keys[i]);
+    if (*edge->owner)
+        length += snprintf(text + length, (size_t)(RLI_EDGE_TEXT - length), "\t%s", edge->owner);
     return (size_t)length;
 }
 
@@ -103,5 +106,6 @@ bool rli_edge_read(const char *line, size_t length, struct rli_edge *ret)
         return false;
     for (; length; length -= ID_DIGITS, keys += ID_DIGITS)
         ret->wanted_keys[ret->wanted_count++] = hex_value(&reader, keys, ID_DIGITS);
+    read_text(&reader, ret->owner, sizeof ret->owner);
     return !reader.failed;
 }

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-enum { RLI_EDGE_NAME = 96, RLI_EDGE_TEXT = 1024 };
+enum { RLI_EDGE_NAME = 96, RLI_EDGE_OWNER = 28, RLI_EDGE_TEXT = 1024 };
 
 /* A held permit is RLI_EDGE_PERMIT + its number. A wanted one is RLI_EDGE_PERMIT + the highest number that would do. */
 enum { RLI_EDGE_EXCLUSIVE, RLI_EDGE_READER, RLI_EDGE_PERMIT };
@@ -25,6 +25,7 @@ struct rli_edge {
     uint32_t wanted_count;
     uint64_t wanted_keys[RL_MAX_NAMES];
     char held_name[RLI_EDGE_NAME], wanted_name[RLI_EDGE_NAME], label[RL_MAX_LABEL + 1]; /* printable, for messages */
+    char owner[RLI_EDGE_OWNER]; /* the same: "owner 7", "thread 4711", or empty */
 };
 
 /* Returns the length. The text begins with the wait and the holder, and is one line. */

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 enum { PROMISED_MS = 5000, WRITE = 0, READ = -1 }; /* A mode above 0 is a number of permits. */
 
@@ -79,6 +80,9 @@ static int run_member(int out, void *arg)
     ring->closed_at = ts_mono_ms();
     int rc = take_link(client, ring, (place + 1) % ring->size, false, &second);
     if (rc == RL_E_DEADLOCK) {
+        char thread[48];
+        snprintf(thread, sizeof thread, ", thread %d) holds", (int)getpid()); /* on Linux, the id of a first thread */
+        ts_check(strstr(rl_last_error(), thread), "%s", rl_last_error());
         ring->victims++;
         ring->broken_at = ts_mono_ms();
         snprintf(ring->message, sizeof ring->message, "%s", rl_last_error());
@@ -266,8 +270,8 @@ static void the_report_and_the_log_name_the_cycle(void **state)
     begin(&calls[1], "a", WRITE, 2);
     assert_ptr_equal(await_victim(&calls[0], &calls[1]), &calls[1]);
     snprintf(expected, sizeof expected,
-             "%s (%016" PRIx64 ") holds b%%0a and waits for a; %s (%016" PRIx64 ") holds a and waits for b%%0a", label,
-             rl_lock_holder_id(locks[1]), label, rl_lock_holder_id(locks[0]));
+             "%s (%016" PRIx64 ", owner 2) holds b%%0a and waits for a; %s (%016" PRIx64 ", owner 1) holds a and waits for b%%0a",
+             label, rl_lock_holder_id(locks[1]), label, rl_lock_holder_id(locks[0]));
     expected[sizeof calls[1].report - 1] = '\0';
     assert_string_equal(calls[1].report, expected);
     for (int i = 1; i <= 2; i++) {
@@ -346,6 +350,83 @@ static void a_stale_edge_is_no_deadlock(void **state)
     close_async(locks, 2);
 }
 
+/* An operator breaks the second name of owner 1's lock, and owner 3 takes it. Owner 2 then waits for one who waits for nobody. */
+static void a_broken_lock_closes_no_cycle(void **state)
+{
+    (void)state;
+    rl_request request = request_for("", WRITE, 1);
+    struct call calls[2] = {{.status = NOT_YET}};
+
+    open_async(ts_server_url(P1));
+    ts_equal(rl_async_acquire_all(async, (const char *const[]){"a", "x"}, NULL, 2, &request, on_acquired, calls, NULL), RL_OK);
+    AWAIT(calls[0].status == RL_OK);
+    ts_command(P1, "DEL rl:x");
+    rl_lock *locks[] = {calls[0].lock, get("y", WRITE, 2), get("x", WRITE, 3)};
+
+    begin(&calls[0], "y", WRITE, 1);
+    begin(&calls[1], "x", WRITE, 2);
+    run_for(3500);
+    ts_equal(calls[0].status + calls[1].status, 2 * NOT_YET);
+    close_async(locks, 3);
+}
+
+static void count_wait(const rl_wait *wait, void *count)
+{
+    (void)wait;
+    ++*(int *)count;
+}
+
+static int edges_from(rl_client *observer, const char *name)
+{
+    int count = 0;
+
+    ts_equal(rl_find_waits(observer, name, strlen(name), count_wait, &count, NULL), RL_OK);
+    return count;
+}
+
+/* The key outlasts the lease, as it does with a lock-delay. A pass takes the newest lock first. */
+static void an_expired_lease_gets_no_edge(void **state)
+{
+    (void)state;
+    rl_client *observer = patient(ts_server_url(P1));
+    rl_request brief = request_for("expired", WRITE, 1);
+    struct call call;
+
+    open_async(ts_server_url(P1));
+    rl_lock *locks[3] = {get("wanted", WRITE, 0), get("held", WRITE, 1)};
+
+    brief.ttl_ms = 500;
+    begin_with(&call, &brief);
+    AWAIT(call.status == RL_OK);
+    locks[2] = call.lock;
+    ts_set_px(P1, "rl:expired", rl_lock_token(call.lock), LONG);
+    begin(&call, "wanted", WRITE, 1);
+    AWAIT(edges_from(observer, "held") == 1);
+    ts_equal(edges_from(observer, "expired"), 0);
+    close_async(locks, 3);
+    rl_client_free(observer);
+}
+
+/* Removing the last edge of a name deletes its key, which an expiry would do without a command. */
+static void edges_are_removed_with_their_lock_or_their_wait(void **state)
+{
+    (void)state;
+    struct call call;
+
+    open_async(ts_server_url(P1));
+    rl_lock *locks[] = {get("wanted", WRITE, 0), get("a", WRITE, 1)}, *freed = get("b", WRITE, 1);
+
+    begin(&call, "wanted", WRITE, 1);
+    AWAIT(count_of(ts_command(P1, "KEYS rl:redlatch-waits:*"), "waits") == 2);
+    ts_command(P1, "CONFIG RESETSTAT");
+    rl_lock_free(freed);
+    AWAIT(count_of(ts_command(P1, "KEYS rl:redlatch-waits:*"), "waits") == 1 && ts_calls(P1, "del") == 1);
+    rl_op_cancel(call.op);
+    AWAIT(!*ts_command(P1, "KEYS rl:redlatch-waits:*"));
+    ts_equal(ts_calls(P1, "del"), 2);
+    close_async(locks, 2);
+}
+
 /* The permissions are those of a client that has no queue. */
 static void denied_edges_only_hide_the_deadlock(void **state)
 {
@@ -388,6 +469,34 @@ static void an_owner_adds_no_command_to_a_free_lock(void **state)
 {
     (void)state;
     ts_equal(commands_of_nested_cycles(RL_OWNER_THREAD), commands_of_nested_cycles(0));
+}
+
+/* The name in the cycle comes last in a pass. An edge that stayed there would hide the cycle from the owner's next wait. */
+static void the_end_of_a_wait_removes_few_edges_and_those_of_a_cycle_first(void **state)
+{
+    (void)state;
+    enum { NAMES_HELD = 300, MOST_CALLS = 101 };
+    rl_client *observer = patient(ts_server_url(P1));
+    rl_request patient_request = request_for("0", WRITE, 2);
+    rl_lock *locks[NAMES_HELD + 1];
+    struct call calls[2];
+
+    open_async(ts_server_url(P1));
+    for (int i = 0; i < NAMES_HELD; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "%d", i);
+        locks[i] = get(name, WRITE, 1);
+    }
+    locks[NAMES_HELD] = get("wanted", WRITE, 2);
+    patient_request.keep_waiting = 1;
+    begin_with(&calls[1], &patient_request);
+    begin(&calls[0], "wanted", WRITE, 1);
+    AWAIT(calls[0].status == RL_E_DEADLOCK);
+    rl_lock_free(get("after the removals", WRITE, 0));
+    ts_between(ts_calls(P1, "del"), 1, MOST_CALLS);
+    ts_equal(edges_from(observer, "0"), 0);
+    close_async(locks, NAMES_HELD + 1);
+    rl_client_free(observer);
 }
 
 static void ten_thousand_waiters_keep_to_the_rate(void **state)
@@ -519,6 +628,10 @@ int main(void)
         REAL_TEST(a_stale_edge_is_no_deadlock),
         REAL_TEST(denied_edges_only_hide_the_deadlock),
         REAL_TEST(cycles_in_a_cluster),
+        REAL_TEST(a_broken_lock_closes_no_cycle),
+        REAL_TEST(an_expired_lease_gets_no_edge),
+        REAL_TEST(edges_are_removed_with_their_lock_or_their_wait),
+        REAL_TEST(the_end_of_a_wait_removes_few_edges_and_those_of_a_cycle_first),
         REAL_TEST(ordered_contention_raises_no_alarm),
         REAL_TEST(ten_thousand_waiters_keep_to_the_rate),
     };

@@ -37,6 +37,7 @@ static void the_longest_edge_is_read_back(void **state)
     memset(edge.held_name, 'h', sizeof edge.held_name - 1);
     memset(edge.wanted_name, ' ', sizeof edge.wanted_name - 1);
     memset(edge.label, '~', sizeof edge.label - 1);
+    memset(edge.owner, 'o', sizeof edge.owner - 1);
     size_t length = rli_edge_write(&edge, text);
 
     memcpy(text + length, "\tlater", sizeof "\tlater");
