@@ -142,13 +142,13 @@ bool rli_member_open(struct rli_server *server, struct rli_maintenance *m, const
 {
     if (address->port)
         return rli_server_open(server, m, m->group ? RLI_TARGET_LISTED : RLI_TARGET_ANNOUNCED, address);
-    *server = (struct rli_server){.m = m, .failed = true};
+    *server = (struct rli_server){.m = m};
     return rli_give_reason(m, "a server's address is not known");
 }
 
-void rli_group_read(struct rli_group *group, struct rli_maintenance *m, uint32_t count)
+void rli_group_read(struct rli_group *group, struct rli_maintenance *m)
 {
-    for (struct rli_member *member = group->members; member < group->members + count; member++) {
+    for (struct rli_member *member = group->members; member < group->members + group->count; member++) {
         struct rli_server server;
 
         member->info = (struct rli_server_info){0};

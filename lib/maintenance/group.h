@@ -13,7 +13,7 @@ bool rli_group_add_shard(struct rli_group *group, struct rli_server *server, con
 
 /* Opens a connection to a member. */
 bool rli_member_open(struct rli_server *server, struct rli_maintenance *m, const struct rli_primary *address);
-/* Fills `info` of the first `count` members. */
-void rli_group_read(struct rli_group *group, struct rli_maintenance *m, uint32_t count);
+/* Fills `info` of every member. */
+void rli_group_read(struct rli_group *group, struct rli_maintenance *m);
 
 #endif

@@ -73,7 +73,7 @@ static void read_members(struct rli_maintenance *m, struct rli_group *group)
     rli_instant until = rli_add(rli_now(), replication_limit);
 
     for (;;) {
-        rli_group_read(group, m, group->count);
+        rli_group_read(group, m);
         rli_group_record(group);
         if (!has_short_backlog(group) || rli_now() >= until)
             return;
@@ -97,6 +97,18 @@ static bool put_primary_first(struct shard *shard, struct rli_server *server, co
     return rli_give_reason(server->m, "%s is not among the listed servers, or has just restarted", server->name);
 }
 
+static bool offsets_are_reliable(struct rli_maintenance *m, const struct rli_group *group)
+{
+    const struct rli_member *member;
+    const char *flaw = rli_group_flaw(group, &member);
+    char name[RLI_ENDPOINT];
+
+    if (!flaw)
+        return true;
+    rli_name_address(&member->address, name);
+    return rli_give_reason(m, "%s %s", name, flaw);
+}
+
 static bool save_shard(struct rli_maintenance *m, struct shard *shard)
 {
     struct rli_server server;
@@ -109,7 +121,7 @@ static bool save_shard(struct rli_maintenance *m, struct shard *shard)
     if (saved) {
         memcpy(shard->group.replid, info.replid, sizeof info.replid);
         read_members(m, &shard->group);
-        saved = put_primary_first(shard, &server, &info);
+        saved = put_primary_first(shard, &server, &info) && offsets_are_reliable(m, &shard->group);
     }
     rli_server_close(&server);
     return saved;
@@ -169,7 +181,7 @@ static const struct rli_primary *listed_successor(struct rli_maintenance *m, str
     const struct rli_primary *successor = NULL;
     uint32_t primaries = 0;
 
-    rli_group_read(group, m, group->count);
+    rli_group_read(group, m);
     for (uint32_t i = 0; i < group->count; i++) {
         if (group->members[i].info.primary) {
             successor = i ? &group->members[i].address : NULL;
@@ -222,10 +234,10 @@ static bool has_every_write(struct shard *shard, struct rli_server *server, cons
     group->new_epoch = epoch_of(m, successor);
     if (m->voter->url->kind == RLI_URL_CLUSTER && !rli_group_add_shard(group, server, successor))
         return false;
-    rli_group_read(group, m, group->epoch < 0 ? group->count : 1);
+    rli_group_read(group, m);
     const char *doubt = rli_failover_doubt(group, info, &member);
     if (!doubt)
-        return true;
+        return offsets_are_reliable(m, group);
     if (!member)
         return rli_give_reason(m, "%s", doubt);
     rli_name_address(&member->address, name);

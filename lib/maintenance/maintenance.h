@@ -39,6 +39,7 @@ struct rli_maintenance {
     struct rli_poll *poll;
     struct rli_voter *voter;
     char why[512]; /* This is why the last step has failed. */
+    int status;    /* This goes with `why`: RL_E_AUTH for a refusal, RL_E_NO_QUORUM for another failed command, or RL_BUSY. */
 };
 
 int rli_before_stop(struct rli_maintenance *m);

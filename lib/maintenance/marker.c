@@ -83,8 +83,8 @@ static bool queue_commands(struct rli_server *server, struct rli_saved_canary *s
     return !pause || rli_server_call(server, "CLIENT", "PAUSE", ms, "WRITE", NULL);
 }
 
-bool rli_save_canaries(struct rli_server *server, const struct rli_server_info *info, struct rli_saved_canary *saved,
-                       uint32_t count, bool pause)
+bool rli_save_canaries(struct rli_server *server, struct rli_server_info *info, struct rli_saved_canary *saved, uint32_t count,
+                       bool pause)
 {
     uint32_t at[RLI_MAX_KEYSPACES], replies, next = 0;
     struct rli_server_info after;
@@ -108,6 +108,7 @@ bool rli_save_canaries(struct rli_server *server, const struct rli_server_info *
     for (uint32_t i = 0; i < count; i++)
         if (!rli_canary_is_current(server->m, &saved[i].canary, &after))
             return rli_give_reason(server->m, RLI_OUTDATED_CANARY, server->name, saved[i].key);
+    *info = after;
     return true;
 }
 

@@ -25,9 +25,9 @@ void rli_name_run(const struct rli_server_info *info, int64_t epoch, char ret[RL
 void rli_marker_key(const char *canary_key, char ret[RLI_MAX_OWN_KEY]);
 
 /* Writes a marker for each of the keys, and reads their canaries, in one transaction. With `pause` that also stops all writes. It
- * succeeds only if every canary is current, and the server still has the ids in `info`. */
-bool rli_save_canaries(struct rli_server *server, const struct rli_server_info *info, struct rli_saved_canary *saved,
-                       uint32_t count, bool pause);
+ * succeeds only if every canary is current, and the server still has the ids in `info`, which it then updates. */
+bool rli_save_canaries(struct rli_server *server, struct rli_server_info *info, struct rli_saved_canary *saved, uint32_t count,
+                       bool pause);
 bool rli_restore_canary(struct rli_server *server, const struct rli_server_info *info, const struct rli_saved_canary *saved,
                         int64_t epoch);
 /* Returns "", or a remark for a message that a grace period from before the maintenance may go on. */

@@ -40,20 +40,25 @@ static bool has_value(const char *text, const char *field, const char *word)
     return rli_field(text, field, &value) == strlen(word) && memcmp(value, word, strlen(word)) == 0;
 }
 
-bool rli_info_read_server(struct rli_server_info *info, const char *text)
+bool rli_info_read(struct rli_server_info *info, const char *text)
 {
-    info->cluster = has_value(text, "redis_mode", "cluster") || has_value(text, "server_mode", "cluster");
-    return read_id(text, "run_id", info->run_id);
-}
+    const char *unused;
 
-bool rli_info_read_replication(struct rli_server_info *info, const char *text)
-{
+    *info = (struct rli_server_info){0};
+    info->cluster = has_value(text, "redis_mode", "cluster") || has_value(text, "server_mode", "cluster");
     info->primary = has_value(text, "role", "master");
     info->has_replicas = !has_value(text, "connected_slaves", "0");
+    info->linked = has_value(text, "master_link_status", "up");
+    info->writable = !info->primary && !has_value(text, "slave_read_only", "1");
+    info->has_evicted = !has_value(text, "evicted_keys", "0");
+    info->needs_replicas = rli_field(text, "min_slaves_good_slaves", &unused) > 0;
+    (void)read_number(text, "uptime_in_seconds", &info->uptime_s);
+    (void)read_number(text, "aof_current_size", &info->aof_size);
     if (!has_value(text, "repl_backlog_active", "1") || !read_number(text, "repl_backlog_first_byte_offset", &info->backlog_start))
         info->backlog_start = -1;
-    return read_id(text, "master_replid", info->replid) && read_id(text, "master_replid2", info->replid2) &&
-           read_number(text, "master_repl_offset", &info->offset) && read_number(text, "second_repl_offset", &info->second_offset);
+    return read_id(text, "run_id", info->run_id) && read_id(text, "master_replid", info->replid) &&
+           read_id(text, "master_replid2", info->replid2) && read_number(text, "master_repl_offset", &info->offset) &&
+           read_number(text, "second_repl_offset", &info->second_offset);
 }
 
 bool rli_is_null_id(const char *id)
@@ -71,6 +76,17 @@ void rli_group_record(struct rli_group *group)
         memcpy(member->run_id, member->info.run_id, sizeof member->run_id);
         group->least_offset = rli_min(group->least_offset, member->info.offset);
     }
+}
+
+const char *rli_group_flaw(const struct rli_group *group, const struct rli_member **ret_member)
+{
+    for (*ret_member = group->members; *ret_member < group->members + group->count; ++*ret_member) {
+        if ((*ret_member)->info.writable)
+            return "accepts writes as a replica; set replica-read-only to yes";
+        if ((*ret_member)->info.has_evicted && *ret_member != group->members)
+            return "has evicted keys, perhaps locks; turn eviction off, and restart it without its data";
+    }
+    return NULL;
 }
 
 /* Returns where the server's part of the old history ends, or -1 if it has had another history since. */

@@ -13,12 +13,17 @@ struct rli_server_info {
     char replid[RLI_ID], replid2[RLI_ID];
     int64_t offset, second_offset;
     int64_t backlog_start; /* This is the offset of the backlog's first byte, or -1 without a backlog. */
+    int64_t uptime_s;
+    int64_t aof_size; /* This is the size of all append-only files in bytes, or 0 without them. */
     bool primary, has_replicas, cluster;
+    bool linked;         /* It is a replica whose link to its primary is up. */
+    bool writable;       /* It is a replica that accepts writes, which do not move its offset. */
+    bool has_evicted;    /* A replica's evictions do not move its offset either. */
+    bool needs_replicas; /* It has min-replicas-to-write. */
 };
 
-/* Each adds the fields of one section, and returns false if one is missing. */
-bool rli_info_read_server(struct rli_server_info *info, const char *text);
-bool rli_info_read_replication(struct rli_server_info *info, const char *text);
+/* Reads the default sections of INFO, and returns false if an id or an offset is missing. */
+bool rli_info_read(struct rli_server_info *info, const char *text);
 bool rli_is_null_id(const char *id);
 
 struct rli_member {
@@ -39,6 +44,9 @@ struct rli_group {
 /* Takes the run ids and the least offset from the members' `info`, which was read before the failover (M5). A member with another
  * history counts as silent, because it may be about to load old data. */
 void rli_group_record(struct rli_group *group);
+
+/* Returns what makes a member's offset say nothing about its data, by the latest reading, or NULL (M5, M6). */
+const char *rli_group_flaw(const struct rli_group *group, const struct rli_member **ret_member);
 
 /* Returns NULL if the successor has all writes that counted, and otherwise what speaks against that. *ret_member is the member
  * concerned, or NULL. */

@@ -5,14 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A cluster node refuses writes for its first two seconds. */
-static const rli_span startup_patience = 5000 * RLI_MS;
+/* A cluster node refuses writes for its first two seconds. With min-replicas-to-write a primary does so until a replica has
+ * synchronized, which by default begins after five. */
+static const rli_span startup_patience = 8000 * RLI_MS, poll_interval = 20 * RLI_MS;
 
 struct local {
     struct rli_server server;
     struct rli_server_info info;
     struct rli_slot_map map; /* This is the server's own view of its cluster. */
     int index;               /* This is the server's index in the map, or -1. */
+    int64_t first_aof_size;  /* This is from the first reading, since later writes could make up for what is missing. */
 };
 
 static bool read_slots(struct local *local)
@@ -50,9 +52,12 @@ static void close_local(struct local *local)
     rli_slot_map_free(&local->map);
 }
 
-/* Returns false if no lock of the keyspace can lie on this server. */
+/* Returns false if no lock of the keyspace can lie on this server, or if it repeats an earlier one. */
 static bool locate(const struct local *local, const struct rli_keyspace *keyspace, struct rli_saved_canary *ret)
 {
+    for (const struct rli_keyspace *earlier = local->server.m->keyspaces; earlier < keyspace; earlier++)
+        if (earlier->db == keyspace->db && strcmp(earlier->prefix, keyspace->prefix) == 0)
+            return false;
     if (!local->info.primary || (local->info.cluster && local->index < 0))
         return false;
     *ret = (struct rli_saved_canary){.db = keyspace->db};
@@ -99,7 +104,7 @@ static int save(struct local *local, struct rli_maintenance *m)
             state.count++;
         } else {
             rli_say(m, "the restart will need a grace period: %s", m->why);
-            status = local->server.failed ? RL_E_NO_QUORUM : RL_BUSY;
+            status = m->status;
         }
     }
     if (!state.count) {
@@ -111,29 +116,49 @@ static int save(struct local *local, struct rli_maintenance *m)
     state.paused_until = rli_add(rli_now(), pause - rli_drift(&m->voter->servers->env->terms, pause));
     if (!rli_save_canaries(&local->server, &local->info, state.saved, state.count, true)) {
         rli_say(m, "the restart will need a grace period: %s", m->why);
-        return local->server.failed ? RL_E_NO_QUORUM : RL_BUSY;
+        return m->status;
     }
     memcpy(state.replid, local->info.replid, sizeof state.replid);
+    state.had_replicas = local->info.has_replicas;
+    state.aof_size = local->info.aof_size;
     rli_state_format(&state, m->state);
-    rli_say(m, "%s: writes are paused for %d s; restart the server now", local->server.name, RLI_MARKER_MS / 1000);
+    rli_say(m, "%s: writes are paused for %d s; restart the server now, and never lift the pause", local->server.name,
+            RLI_MARKER_MS / 1000);
     return status;
 }
 
 int rli_before_stop(struct rli_maintenance *m)
 {
     struct local local;
-    int status = RL_E_NO_QUORUM;
 
     m->state[0] = '\0';
-    if (open_local(&local, m, 0))
-        status = save(&local, m);
-    else
+    bool opened = open_local(&local, m, 0);
+    int status = opened ? save(&local, m) : m->status;
+    if (!opened)
         rli_say(m, "the restart will need a grace period: %s", m->why);
     close_local(&local);
     return status;
 }
 
 /* ---- After the start (M4) -------------------------------------------------------------------- */
+
+/* A primary without a backlog changes its replication id when a replica connects, which is a data loss to a strict client. */
+static bool awaits_replica(const struct local *local, const struct rli_stop_state *state)
+{
+    return local->server.m->voter->servers->env->trust == RLI_TRUST_STRICT && state->had_replicas && local->info.primary &&
+           local->info.backlog_start < 0 && rli_is_null_id(local->info.replid2);
+}
+
+static bool await_final_ids(struct local *local, const struct rli_stop_state *state)
+{
+    local->first_aof_size = local->info.aof_size;
+    while (awaits_replica(local, state) && rli_now() < local->server.patient_until) {
+        rli_drive_until(local->server.m, rli_add(rli_now(), poll_interval));
+        if (!rli_server_info(&local->server, &local->info))
+            return false;
+    }
+    return true;
+}
 
 static bool restore(struct local *local, const struct rli_stop_state *state, struct rli_saved_canary *saved)
 {
@@ -149,6 +174,10 @@ static bool restore(struct local *local, const struct rli_stop_state *state, str
         return rli_give_reason(server->m, "stopping and starting took more than %d s", RLI_MARKER_MS / 1000);
     if (!rli_is_null_id(local->info.replid2) && strcmp(local->info.replid2, state->replid) != 0)
         return rli_give_reason(server->m, "it has been a replica since the stop");
+    if (local->first_aof_size && local->first_aof_size < state->aof_size)
+        return rli_give_reason(server->m, "its append-only file is smaller than before the stop, so it may be a backup");
+    if (awaits_replica(local, state))
+        return rli_give_reason(server->m, "no replica has reconnected, and with trust strict the first one counts as a data loss");
     rli_marker_key(saved->key, marker_key);
     if (!rli_server_select(server, saved->db) || !rli_server_call(server, "GET", marker_key, NULL))
         return false;
@@ -189,17 +218,36 @@ static bool replace_canary(struct local *local, const struct rli_stop_state *sta
     return rli_server_run(server, &command, NULL);
 }
 
-static bool start_grace_period(struct local *local, const struct rli_stop_state *state, const struct rli_saved_canary *saved)
+/* Leaves the canary that it has found in `saved`. */
+static bool start_grace_period(struct local *local, const struct rli_stop_state *state, struct rli_saved_canary *saved)
 {
-    if (!rli_server_select(&local->server, saved->db))
+    if (!rli_server_select(&local->server, saved->db) || !rli_server_canary(&local->server, saved->key, &saved->canary))
         return false;
-    if (local->info.cluster) { /* The placeholder keeps clients from taking the cluster for new. */
+    /* The placeholder keeps clients from taking the cluster for new. */
+    if (local->info.cluster && !rli_canary_is_current(local->server.m, &saved->canary, &local->info)) {
         local->server.m->needs_poll = true;
         return rli_server_call(&local->server, "SET", saved->key, "lost", "NX", NULL);
     }
     if (!replace_canary(local, state, saved->key))
         return false;
     return replace_canary(local, state, saved->key); /* This revokes the mark of a client that has won the race for the key. */
+}
+
+/* A client, an operator or an earlier post-start has already written a canary for this run. The grace period that it stands for
+ * is this start's only if it began after the start. */
+static int report_current(struct local *local, const struct rli_saved_canary *saved, const char *why)
+{
+    struct rli_maintenance *m = local->server.m;
+    rli_span longest = m->voter->servers->env->terms.longest, age = 0;
+
+    (void)rli_canary_fits(&saved->canary, "", rli_to_ms_ceil(rli_now() + wall_offset()), &age);
+    if (age == RLI_NEVER || (longest && age > longest + 2 * RLI_POLL_VALIDITY)) {
+        rli_say(m, "%s: %s is already valid for this run; no grace period applies", local->server.name, saved->key);
+        return RL_OK;
+    }
+    rli_say(m, "%s: the grace period of %s began %lld s ago, and a lock waits until its ttl has passed since then: %s",
+            local->server.name, saved->key, (long long)rli_to_ms_floor(age) / 1000, why);
+    return rli_to_ms_floor(age) / 1000 <= local->info.uptime_s + 1 ? RL_BUSY : RL_OK;
 }
 
 static int resume(struct local *local, const struct rli_stop_state *state, struct rli_saved_canary *saved)
@@ -213,12 +261,14 @@ static int resume(struct local *local, const struct rli_stop_state *state, struc
         return RL_OK;
     }
     memcpy(why, m->why, sizeof why);
-    if (start_grace_period(local, state, saved)) {
-        rli_say(m, "%s: %s starts a grace period, because %s", local->server.name, saved->key, why);
-        return RL_BUSY;
+    if (!start_grace_period(local, state, saved)) {
+        rli_say(m, "the grace period is left to the first client: %s", m->why);
+        return m->status;
     }
-    rli_say(m, "the grace period is left to the first client: %s", m->why);
-    return RL_E_NO_QUORUM;
+    if (rli_canary_is_current(m, &saved->canary, &local->info))
+        return report_current(local, saved, why);
+    rli_say(m, "%s: %s starts a grace period, because %s", local->server.name, saved->key, why);
+    return RL_BUSY;
 }
 
 int rli_after_start(struct rli_maintenance *m)
@@ -230,16 +280,16 @@ int rli_after_start(struct rli_maintenance *m)
     bool concerned = false;
 
     (void)rli_state_parse(m->state, &state);
-    if (!open_local(&local, m, startup_patience)) {
+    if (!open_local(&local, m, startup_patience) || !await_final_ids(&local, &state)) {
         rli_say(m, "the grace period is left to the first client: %s", m->why);
         close_local(&local);
-        return RL_E_NO_QUORUM;
+        return m->status;
     }
     for (uint32_t i = 0; i < m->keyspace_count; i++) {
         if (!locate(&local, &m->keyspaces[i], &saved))
             continue;
         int result = resume(&local, &state, &saved);
-        status = status == RL_E_NO_QUORUM || result == RL_OK ? status : result;
+        status = (status != RL_OK && status != RL_BUSY) || result == RL_OK ? status : result;
         concerned = true;
     }
     if (!concerned)

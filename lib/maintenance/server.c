@@ -20,6 +20,7 @@ bool rli_give_reason(struct rli_maintenance *m, const char *format, ...)
     vsnprintf(why, sizeof why, format, arguments);
     va_end(arguments);
     memcpy(m->why, why, strlen(why) + 1);
+    m->status = RL_BUSY;
     return false;
 }
 
@@ -29,7 +30,9 @@ bool rli_blame(struct rli_maintenance *m, const char *subject, const struct rli_
 
     rli_describe_failure(failure->step, failure->sys_errno ? failure->sys_errno : ECONNRESET, failure->words, failure->words_len,
                          cause, sizeof cause);
-    return rli_give_reason(m, "%s: %s", subject, cause);
+    rli_give_reason(m, "%s: %s", subject, cause);
+    m->status = failure->denied ? RL_E_AUTH : RL_E_NO_QUORUM;
+    return false;
 }
 
 void rli_say(const struct rli_maintenance *m, const char *format, ...)
@@ -66,7 +69,6 @@ static bool await(struct rli_server *server)
         return true;
     if (rli_session_state(session) == RLI_SESSION_BUSY)
         rli_failure_note(&session->failure, RL_NODE_UNREACHABLE, ETIMEDOUT, NULL, 0);
-    server->failed = true;
     return rli_blame(server->m, server->name, rli_session_failure(session));
 }
 
@@ -91,7 +93,18 @@ static bool is_starting(const struct rli_server *server)
 {
     const char *error = rli_server_text(server, 0);
 
-    return strncmp(error, "LOADING", strlen("LOADING")) == 0 || strncmp(error, "CLUSTERDOWN", strlen("CLUSTERDOWN")) == 0;
+    return strncmp(error, "LOADING", strlen("LOADING")) == 0 || strncmp(error, "CLUSTERDOWN", strlen("CLUSTERDOWN")) == 0 ||
+           strstr(error, "NOREPLICAS"); /* Redis 6 puts other words before a script's error. */
+}
+
+static bool blame_reply(struct rli_server *server, const struct rli_command *command)
+{
+    const char *error = server->session.count ? rli_server_text(server, 0) : "malformed reply";
+    struct rli_reply reply = {.type = RLI_ERROR, .text = error, .text_len = strlen(error)};
+
+    rli_give_reason(server->m, "%s: %.*s: %s", server->name, (int)command->length[0], command->argv[0], error);
+    server->m->status = rli_is_denial(&reply) || strstr(error, "NOPERM") ? RL_E_AUTH : RL_E_NO_QUORUM; /* EXECABORT quotes it. */
+    return false;
 }
 
 bool rli_server_run(struct rli_server *server, const struct rli_command *command, struct rli_map_parser *parser)
@@ -102,11 +115,8 @@ bool rli_server_run(struct rli_server *server, const struct rli_command *command
             break;
         if (server->session.type != RLI_ERROR)
             return true;
-        if (parser || !is_starting(server) || rli_now() >= server->patient_until) {
-            server->failed = true;
-            return rli_give_reason(server->m, "%s: %.*s: %s", server->name, (int)command->length[0], command->argv[0],
-                                   server->session.count ? rli_server_text(server, 0) : "malformed reply");
-        }
+        if (parser || !is_starting(server) || rli_now() >= server->patient_until)
+            return blame_reply(server, command);
         rli_drive_until(server->m, rli_add(rli_now(), retry_interval));
     }
     return false;
@@ -140,21 +150,16 @@ bool rli_server_select(struct rli_server *server, uint32_t db)
 
 bool rli_server_info(struct rli_server *server, struct rli_server_info *ret)
 {
-    struct rli_server_info info = {0};
+    bool answered = rli_server_call(server, "INFO", NULL);
 
-    *ret = info;
-    if (!rli_server_call(server, "INFO", "server", NULL))
-        return false;
-    bool whole = rli_info_read_server(&info, rli_server_text(server, 0));
-    if (!rli_server_call(server, "INFO", "replication", NULL))
-        return false;
-    if (!whole || !rli_info_read_replication(&info, rli_server_text(server, 0))) {
-        server->failed = true;
-        return rli_give_reason(server->m, "%s: INFO lacks the run id or the replication ids; is it a Sentinel or a proxy?",
-                               server->name);
+    if (answered && rli_info_read(ret, rli_server_text(server, 0)))
+        return true;
+    *ret = (struct rli_server_info){0};
+    if (answered) {
+        rli_give_reason(server->m, "%s: INFO lacks the run id or the replication ids; is it a Sentinel or a proxy?", server->name);
+        server->m->status = RL_E_NO_QUORUM;
     }
-    *ret = info;
-    return true;
+    return false;
 }
 
 bool rli_server_canary(struct rli_server *server, const char *key, struct rli_canary *ret)

@@ -12,11 +12,10 @@ struct rli_server {
     struct rli_session session;
     char name[RLI_ENDPOINT];
     uint32_t db;
-    rli_instant patient_until; /* Until then a command is repeated while the server loads or its cluster is down. */
-    bool failed;               /* A command got no reply, or an error. */
+    rli_instant patient_until; /* Until then a command is repeated while the server is not ready for it after a start. */
 };
 
-/* Sets m->why, whose present text may be among the arguments, and returns false. */
+/* Each sets m->why and m->status, and returns false. The present text of m->why may be among the arguments. */
 bool rli_give_reason(struct rli_maintenance *m, const char *format, ...) __attribute__((format(printf, 2, 3)));
 bool rli_blame(struct rli_maintenance *m, const char *subject, const struct rli_failure *failure);
 void rli_say(const struct rli_maintenance *m, const char *format, ...) __attribute__((format(printf, 2, 3)));

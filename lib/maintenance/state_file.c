@@ -6,13 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(128 + RLI_MAX_KEYSPACES * (RLI_MARKER_DIGITS + RLI_MAX_CANARY + 2) < RLI_MAX_STATE, "room for every line");
+_Static_assert(160 + RLI_MAX_KEYSPACES * (RLI_MARKER_DIGITS + RLI_MAX_CANARY + 2) < RLI_MAX_STATE, "room for every line");
 
 void rli_state_format(const struct rli_stop_state *state, char ret[RLI_MAX_STATE])
 {
-    int length = snprintf(ret, RLI_MAX_STATE, RLI_STATE_MAGIC "%s %lld %lld\n", state->replid, (long long)state->wall_offset,
+    int length = snprintf(ret, RLI_MAX_STATE, RLI_STATE_MAGIC "%s %lld %lld", state->replid, (long long)state->wall_offset,
                           (long long)state->paused_until);
 
+    if (state->had_replicas || state->aof_size)
+        length +=
+            snprintf(ret + length, RLI_MAX_STATE - (size_t)length, " %d %lld", state->had_replicas, (long long)state->aof_size);
+    ret[length++] = '\n';
+    ret[length] = '\0';
     for (const struct rli_saved_canary *saved = state->saved; saved < state->saved + state->count; saved++)
         length += snprintf(ret + length, RLI_MAX_STATE - (size_t)length, "%s %.*s\n", saved->marker, (int)saved->canary.length,
                            saved->canary.text);
@@ -40,6 +45,8 @@ static bool read_fields(const char *at, struct rli_stop_state *ret)
         return false;
     ret->wall_offset = strtoll(at, &end, 10);
     ret->paused_until = strtoll(end, &end, 10);
+    ret->had_replicas = *end == ' ' && strtoll(end, &end, 10);
+    ret->aof_size = *end == ' ' ? strtoll(end, &end, 10) : 0;
     for (at = end; at[0] == '\n' && at[1] && ret->count < RLI_MAX_KEYSPACES; ret->count++) {
         struct rli_saved_canary *saved = &ret->saved[ret->count];
 

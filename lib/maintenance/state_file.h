@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* state_file.h - the text that pre-stop leaves for post-start. Only this version of the format is read; anything else is no proof.
  *
- *     redlatch-state-1 <replication id> <clock offset in ns> <end of the pause in ns>
- *     <marker> <canary>          one line for each keyspace */
+ *     redlatch-state-1 <replication id> <clock offset in ns> <end of the pause in ns>[ <had replicas> <size of the AOF>]
+ *     <marker> <canary>          one line for each keyspace
+ *
+ * The part in brackets is left out if both numbers are 0. */
 #ifndef RLI_STATE_FILE_H
 #define RLI_STATE_FILE_H
 
@@ -12,6 +14,8 @@ struct rli_stop_state {
     char replid[RLI_ID];
     rli_span wall_offset;
     rli_instant paused_until;
+    bool had_replicas;
+    int64_t aof_size;
     struct rli_saved_canary saved[RLI_MAX_KEYSPACES]; /* The text has neither their keys nor their databases. */
     uint32_t count;
 };

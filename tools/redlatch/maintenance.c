@@ -27,6 +27,8 @@ int maintenance_run(rl_client *client, enum rli_maintenance_step step, struct rl
         return 0;
     case RL_BUSY:
         return EXIT_GRACE_PERIOD;
+    case RL_E_AUTH:
+        return EXIT_REFUSED;
     case RL_E_INVALID:
         return EXIT_CONFIG;
     case RL_E_UNSUPPORTED:

@@ -129,16 +129,18 @@ static inline const char *state_path(const ts_server *local, const char *name)
     return path;
 }
 
-/* Runs one line of the drop-in as systemd would, with the server's directory for /run, and more arguments. */
+#define DROP_IN PACKAGING "/redis-grace-period.conf"
+
+/* Runs the drop-in's first command with that key as systemd would, with the server's directory for /run, and more arguments. */
 static inline int run_hook(const char *key, const ts_server *local, const char *url, const char *more)
 {
     const char *const swaps[][2] = {
         {"%t", ts_server_dir(local)}, {"%N", "unit"}, {"$$", "$"}, {"/usr/bin/redlatch", TOOL}, {"redis://127.0.0.1:6379", url}};
-    FILE *file = fopen(PACKAGING "/redis-grace-period.conf", "re");
+    FILE *file = fopen(DROP_IN, "re");
     char line[256] = "", script[2048] = "exec ", *to = script + strlen(script);
 
     ts_check(file, "there is no drop-in");
-    while (strncmp(line, key, strlen(key)) != 0 || line[strlen(key)] != '=')
+    while (strncmp(line, key, strlen(key)) != 0 || line[strlen(key)] != '=' || line[strlen(key) + 1] == '\n')
         ts_check(fgets(line, sizeof line, file), "it has no %s", key);
     fclose(file);
     for (const char *from = line + strlen(key) + strlen("=-"); *from != '\n';) {

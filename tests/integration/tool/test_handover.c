@@ -30,13 +30,19 @@ static void deploy(bool cluster, ts_deployment_options options)
 #define sentinel(...) deploy(false, (ts_deployment_options){__VA_ARGS__})
 #define cluster(...) deploy(true, (ts_deployment_options){__VA_ARGS__})
 
-/* Returns once the tool has started its command. */
-static void begin_with(const char *option, const char *value)
+static void launch_with(const char *option, const char *value)
 {
     snprintf(gate, sizeof gate, "%s/gate", ts_server_dir(primary));
     (void)remove(gate);
+    ts_equal(mkfifo(gate, 0600), 0);
     handover = start("handover", "--node-timeout", "5s", option, value, "--", "sh", "-c",
-                     "echo started; until [ -e \"$0\" ]; do sleep 0.02; done", gate);
+                     "echo started; read -r status <\"$0\"; exit $status", gate);
+}
+
+/* Returns once the tool has started its command. */
+static void begin_with(const char *option, const char *value)
+{
+    launch_with(option, value);
     await_text(&handover, "started");
 }
 
@@ -46,9 +52,21 @@ static void begin(void)
     ts_await_replicas(d, primary);
 }
 
+/* Lets the command end, unless it has already. After a failure, the tool gives a failover only 2 s to show. */
+static void end_command(int status)
+{
+    FILE *file = *gate ? fopen(gate, "we") : NULL;
+
+    if (file) {
+        fprintf(file, "%d\n", status);
+        fclose(file);
+    }
+    *gate = '\0';
+}
+
 static void open_gate(void)
 {
-    fclose(fopen(gate, "we"));
+    end_command(0);
 }
 
 static void finish(int status, const char *text)
@@ -178,18 +196,40 @@ static void sentinel_failover_coordinated(void **state)
     check_witnesses(&witnesses);
 }
 
-static void begin_plain(void)
+static void deploy_plain(const char *read_only)
 {
-    char group[64];
-
-    primary = ts_server_start((const char *[]){"--repl-diskless-sync-delay", "0", NULL});
+    primary = ts_server_start((const char *[]){"--repl-diskless-sync-delay", "0", "--replica-read-only", read_only, NULL});
     replica = ts_server_start(NULL);
     follow(replica, primary);
     use_servers(ts_server_url(primary));
     ts_check(ts_wait_present(replica, "rl:{b}before", SOON), "no replication");
-    snprintf(group, sizeof group, "127.0.0.1:%d,127.0.0.1:%d", ts_server_port(replica), ts_server_port(primary));
+}
+
+static void begin_listed(const ts_server *one, const ts_server *other)
+{
+    char group[64];
+
+    snprintf(group, sizeof group, "127.0.0.1:%d,127.0.0.1:%d", ts_server_port(one), ts_server_port(other));
     begin_with("--group", group);
+    ts_check(ts_wait_present(replica, "rl:redlatch-stop:", SOON), "no marker");
     setenv("REDLATCH_URLS", ts_server_url(replica), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
+}
+
+static void begin_plain(void)
+{
+    deploy_plain("yes");
+    begin_listed(replica, primary);
+}
+
+static bool is_primary(void *member)
+{
+    return strcmp(ts_info(member, "role"), "master") == 0;
+}
+
+static void fail_over_plain(void)
+{
+    ts_command(primary, "FAILOVER");
+    ts_check(ts_eventually(SOON, is_primary, replica) && ts_eventually(SOON, is_linked, primary), "no failover");
 }
 
 static void plain_failover(void **state)
@@ -198,15 +238,6 @@ static void plain_failover(void **state)
     begin_plain();
     ts_command(primary, "FAILOVER");
     expect_skipped();
-}
-
-static void plain_old_primary_must_be_a_replica(void **state)
-{
-    (void)state;
-    begin_plain();
-    ts_check(ts_wait_present(replica, "rl:redlatch-stop:", SOON), "no marker");
-    ts_command(replica, "REPLICAOF NO ONE");
-    expect_not_skipped("no failover was seen");
 }
 
 static void a_clock_slightly_ahead_is_waited_out(void **state)
@@ -326,6 +357,164 @@ static void over_tls(void **state)
 }
 
 /* ---- Failovers without a proof --------------------------------------------------------------- */
+
+static void plain_old_primary_must_be_a_replica(void **state)
+{
+    (void)state;
+    begin_plain();
+    ts_command(replica, "REPLICAOF NO ONE");
+    end_command(3);
+    finish(3, "no failover was seen");
+    expect_grace_period();
+}
+
+static void plain_old_primary_comes_back_within_a_second(void **state)
+{
+    (void)state;
+    begin_plain();
+    fail_over_plain();
+    int64_t begun = ts_mono_ms();
+    end_command(3);
+    ts_sleep_ms(600);
+    ts_command(primary, "REPLICAOF 127.0.0.1 %d", ts_server_port(primary)); /* It keeps the ids that the proof expects. */
+    ts_command(replica, "REPLICAOF 127.0.0.1 %d", ts_server_port(replica));
+    bool in_time = ts_mono_ms() - begun < 1000;
+    await_text(&handover, "grace period");
+    ts_equal(end_of(&handover), 3);
+    ts_check(!in_time || strstr(handover.text, "roles have changed again") || strstr(handover.text, "no failover was seen"), "%s",
+             handover.text);
+}
+
+static void plain_primary_must_be_listed(void **state)
+{
+    (void)state;
+    deploy_plain("yes");
+    third = ts_server_start(NULL);
+    follow(third, primary);
+    begin_listed(third, replica);
+    ts_command(replica, "REPLICAOF NO ONE");
+    ts_set_px(primary, "rl:{b}late", "token", 3600000);
+    expect_not_skipped("is not among the listed servers");
+}
+
+/* A primary does not show this setting until it has become a replica. */
+static void the_old_primary_becomes_a_writable_replica(void **state)
+{
+    (void)state;
+    deploy_plain("no");
+    begin_listed(replica, primary);
+    fail_over_plain();
+    ts_set_px(primary, "rl:{b}late", "token", 3600000);
+    expect_not_skipped("replica-read-only");
+}
+
+/* Nor does the new primary show it any more. */
+static void a_writable_replica_is_promoted(void **state)
+{
+    (void)state;
+    deploy_plain("yes");
+    (void)hold("{b}late");
+    ts_check(ts_wait_present(replica, "rl:{b}late", SOON), "no replication");
+    ts_command(replica, "CONFIG SET replica-read-only no");
+    ts_del(replica, "rl:{b}late");
+    begin_listed(replica, primary);
+    fail_over_plain();
+    expect_not_skipped("replica-read-only");
+}
+
+static bool has_evicted(void *member)
+{
+    return !ts_exists(member, "rl:{b}late");
+}
+
+static void a_replica_evicts_locks(void **state)
+{
+    (void)state;
+    deploy_plain("yes");
+    ts_set_px(primary, "rl:{b}late", "token", 3600000);
+    ts_check(ts_wait_present(replica, "rl:{b}late", SOON), "no replication");
+    ts_command(replica, "CONFIG SET replica-ignore-maxmemory no");
+    ts_command(replica, "CONFIG SET maxmemory-policy volatile-ttl");
+    ts_command(replica, "CONFIG SET maxmemory 1");
+    ts_check(ts_eventually(SOON, has_evicted, replica), "no eviction");
+    ts_command(replica, "CONFIG SET maxmemory 0");
+    begin_listed(replica, primary);
+    fail_over_plain();
+    expect_not_skipped("has evicted keys");
+}
+
+static void an_unnoticed_crash_before_the_failover(void **state)
+{
+    (void)state;
+    deploy_plain("yes");
+    ts_command(primary, "SAVE");
+    (void)hold("{b}late");
+    ts_server_kill(primary);
+    ts_server_restart(primary);
+    ts_check(ts_wait_absent(replica, "rl:{b}late", SOON) && ts_eventually(SOON, is_linked, replica), "no resynchronization");
+    begin_listed(replica, primary);
+    fail_over_plain();
+    expect_not_skipped("from an earlier run");
+}
+
+static bool all_have_epoch(void *epoch)
+{
+    for (int i = 0; i < d->options.sentinels; i++)
+        if (!strstr(ts_command(ts_sentinel_at(d, i), "SENTINEL MASTER " TS_SERVICE), epoch))
+            return false;
+    return true;
+}
+
+/* The Sentinels have named the replica and then the primary again, and no client has come to the primary since. */
+static void an_unnoticed_failover_before_this_one(void **state)
+{
+    static char epoch[] = "config-epoch\n2\n";
+    (void)state;
+
+    sentinel(.replicas = 1);
+    announce(primary, 2);
+    ts_check(ts_eventually(SOON, all_have_epoch, epoch), "the epoch has not risen");
+    begin();
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    ts_await_replicas(d, primary);
+    promote(replica, 3);
+    expect_not_skipped("not skipped: an earlier failover");
+}
+
+static bool has_blocked_client(void *member)
+{
+    return ts_info_int(member, "blocked_clients") > 0;
+}
+
+/* The Sentinels turn to the replica between the tool's first poll and its marker. */
+static void a_failover_is_already_under_way(void **state)
+{
+    static char epoch[] = "config-epoch\n1\n";
+    (void)state;
+
+    sentinel(.replicas = 1);
+    silence_sentinels();
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    launch_with("--prefix", "rl:");
+    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not write");
+    announce(replica, 1);
+    ts_check(ts_eventually(SOON, all_have_epoch, epoch), "the epoch has not risen");
+    ts_command(primary, "CLIENT UNPAUSE");
+    await_text(&handover, "started");
+    ts_await_replicas(d, primary);
+    ts_command(replica, "REPLICAOF NO ONE");
+    expect_not_skipped("not skipped: an earlier failover");
+}
+
+static void a_node_joins_during_the_failover(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1);
+    begin();
+    (void)ts_add_shard(d);
+    ts_failover(d, primary);
+    expect_not_skipped("may have been primary in between");
+}
 
 static void cluster_replica_lags(void **state)
 {
@@ -620,6 +809,54 @@ static void cluster_restart(void **state)
     (void)state;
     cluster(.replicas = 1, .args = saving);
     restart_and_resume();
+    ts_equal(post_start(primary), 0);
+    check_output("no grace period applies");
+}
+
+/* The replica connects only after post-start has begun. */
+static int restart_before_the_replica(const char *more)
+{
+    ts_equal(run_hook("ExecStop", primary, ts_server_url(primary), more), 0);
+    ts_server_term(primary);
+    ts_server_pause(replica);
+    start_again(primary);
+    char pid[16];
+    snprintf(pid, sizeof pid, "%d", (int)ts_server_pid(replica));
+    struct tool later = start_program("sh", "-c", "sleep 0.5; kill -CONT $0", pid);
+    int status = run_hook("ExecStartPost", primary, ts_server_url(primary), more);
+    ts_equal(end_of(&later), 0);
+    ts_server_resume(replica);
+    ts_check(ts_eventually(SOON, is_linked, replica), "no replication link");
+    return status;
+}
+
+static void a_primary_that_needs_a_replica_resumes(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .args = (const char *[]){"--save", "3600", "1", "--min-replicas-to-write", "1", NULL});
+    ts_check(restart_before_the_replica("") == 0, "it says: %s", output);
+    expect_no_grace_period();
+}
+
+/* A server that has loaded an append-only file changes its replication id for its first replica. */
+static void strict_clients_resume_with_a_replica(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .args = (const char *[]){"--appendonly", "yes", NULL});
+    ts_check(restart_before_the_replica("--trust strict") == 0, "it says: %s", output);
+    ts_check(client("lock", "--trust", "strict", "--wait", "5s", "--ttl", "1h", "fresh") == 0, "%s", output);
+}
+
+static void strict_clients_wait_without_the_replica(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .args = (const char *[]){"--appendonly", "yes", NULL});
+    ts_equal(run_hook("ExecStop", primary, ts_server_url(primary), "--trust strict"), 0);
+    ts_server_kill(replica);
+    start_again(primary);
+    ts_equal(run_hook("ExecStartPost", primary, ts_server_url(primary), "--trust strict"), 1);
+    check_output("no replica has reconnected");
+    expect_grace_period();
 }
 
 static void expect_one_grace_period(const char *key)
@@ -704,9 +941,8 @@ static int skip_old_servers(void **state)
     return 0;
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
-    enum { QUICK = 3 }; /* --quick runs only the first ones. */
     const struct CMUnitTest tests[] = {
         ts_test(cluster_replica_lags),
         ts_test(sentinel_failover_while_paused),
@@ -715,6 +951,15 @@ int main(int argc, char **argv)
         ts_test(sentinel_failover_coordinated),
         ts_test(plain_failover),
         ts_test(plain_old_primary_must_be_a_replica),
+        ts_test(plain_old_primary_comes_back_within_a_second),
+        ts_test(plain_primary_must_be_listed),
+        ts_test(the_old_primary_becomes_a_writable_replica),
+        ts_test(a_writable_replica_is_promoted),
+        ts_test(a_replica_evicts_locks),
+        ts_test(an_unnoticed_crash_before_the_failover),
+        ts_test(an_unnoticed_failover_before_this_one),
+        ts_test(a_failover_is_already_under_way),
+        ts_test(a_node_joins_during_the_failover),
         ts_test(a_clock_slightly_ahead_is_waited_out),
         ts_test(nested_handovers_serve_two_prefixes),
         ts_test(recipe_for_sentinel),
@@ -740,14 +985,15 @@ int main(int argc, char **argv)
         ts_test(an_interruption_leaves_the_grace_period),
         ts_test(the_command_decides_the_status),
         ts_test(sentinel_restart),
+        ts_test(a_primary_that_needs_a_replica_resumes),
+        ts_test(strict_clients_resume_with_a_replica),
+        ts_test(strict_clients_wait_without_the_replica),
         ts_test(sentinel_grace_period_starts_once),
         ts_test(cluster_restarts_empty),
         ts_test(cluster_node_starts_alone),
         ts_test(cluster_node_fails_over_when_it_stops),
     };
-    bool quick = argc > 1 && strcmp(argv[1], "--quick") == 0;
 
     ts_need_server();
-    return ts_run_spread(quick ? QUICK : 4, "handover", tests, quick ? QUICK : sizeof tests / sizeof *tests, skip_old_servers,
-                         stop_server);
+    return ts_run_spread(16, "handover", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
 }

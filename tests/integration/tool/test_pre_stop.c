@@ -49,6 +49,65 @@ static void a_restart_with_an_append_only_file_resumes(void **state)
     restart_and_resume(used_server("--appendonly", "yes"));
 }
 
+static bool has_rewritten(void *own)
+{
+    return !ts_info_int(own, "aof_rewrite_in_progress") && !ts_info_int(own, "aof_rewrite_scheduled");
+}
+
+static void rewrite(ts_server *own)
+{
+    ts_command(own, "BGREWRITEAOF");
+    ts_check(ts_eventually(SOON, has_rewritten, own), "the rewrite does not end");
+}
+
+static void in_directory(const ts_server *own, const char *script)
+{
+    ts_equal(run_with((const char *[]){"env", "-C", ts_server_dir(own), "sh", "-ec", script, NULL}), 0);
+}
+
+static void a_rewritten_append_only_file_resumes(void **state)
+{
+    ts_server *own = used_server("--appendonly", "yes");
+    (void)state;
+
+    rewrite(own);
+    ts_equal(restart_cleanly(own), 0);
+    rewrite(own);
+    ts_equal(restart_cleanly(own), 0);
+    expect_no_grace_period();
+}
+
+/* The running server appends the marker to the backup. */
+static void an_older_append_only_file_is_no_proof(void **state)
+{
+    ts_server *own = used_server("--appendonly", "yes", "--appendfsync", "always");
+    (void)state;
+
+    in_directory(own, "mkdir backup; cp -r appendonly* backup");
+    (void)hold("{b}late");
+    in_directory(own, "cp -r backup/* .");
+    ts_equal(pre_stop(own), 0);
+    start_again(own);
+    expect_no_proof(own, "may be a backup");
+}
+
+static void an_older_base_file_is_no_proof(void **state)
+{
+    ts_server *own = used_server("--appendonly", "yes");
+    (void)state;
+
+    if (strtol(ts_info(server, "redis_version"), NULL, 10) < 7) /* It has a single file. */
+        return;
+    ts_command(own, "SAVE");
+    (void)hold("{b}late");
+    rewrite(own);
+    ts_equal(pre_stop(own), 0);
+    ts_server_term(own);
+    in_directory(own, "cp dump.rdb appendonlydir/*.base.rdb");
+    start_again(own);
+    expect_no_proof(own, "may be a backup");
+}
+
 /* The file has the lock's first expiry, which has passed when it is replayed. */
 static void an_extension_in_the_append_only_file_counts(void **state)
 {
@@ -195,6 +254,37 @@ static void a_mark_is_revoked(void **state)
     ts_check(strstr(ts_command(own, "GET " CANARY), ":0+"), "the mark was kept");
 }
 
+/* Holders can tell only from the mark that another client may have had their locks (R1). */
+static void a_mark_without_ids_is_passed_on(void **state)
+{
+    ts_server *own = ts_server_start((const char *[]){"--user", "plain", "on", ">secret", "~*", "+@all", "-info", NULL});
+    char url[128];
+    (void)state;
+
+    snprintf(url, sizeof url, "redis://plain:secret@127.0.0.1:%d", ts_server_port(own));
+    setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
+    (void)hold("first");
+    ts_equal(post_start(own), 1);
+    ts_check(strstr(ts_command(own, "GET " CANARY), ":0+"), "the mark was dropped");
+}
+
+static void a_valid_canary_starts_no_grace_period(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(post_start(own), 0);
+    check_output("no grace period applies");
+    expect_no_grace_period();
+    ts_command(own, "SAVE");
+    crash_after_a_grant(own);
+    start_again(own);
+    expect_grace_period(); /* The client starts it. */
+    ts_equal(post_start(own), 1);
+    check_output("a lock waits until its ttl has passed");
+    expect_grace_period();
+}
+
 static void a_replica_could_take_the_address(void **state)
 {
     ts_server *own = used_server(SAVING, "--repl-diskless-sync-delay", "0"), *standby = ts_server_start(NULL);
@@ -230,8 +320,8 @@ static void a_server_that_was_a_replica_is_no_proof(void **state)
 static void damaged_or_outdated_files_are_no_proof(void **state)
 {
     static const char *const edits[][2] = {
-        {"1s/ [0-9]* \\([0-9]*\\)$/ 1700000000000000000 \\1/", "clock was set"},
         {"1s/ [0-9]*$/ 1/", "more than 30 s"},
+        {"1s/$/ 1/", "not valid"},
         {"2d", "not valid"},
         {"s/$/\\r/", "not valid"},
         {"2s/:0$/:/", "not valid"},
@@ -247,6 +337,63 @@ static void damaged_or_outdated_files_are_no_proof(void **state)
         start_again(own);
         expect_no_proof(own, edits[i][1]);
     }
+}
+
+/* Returns the n-th field of the state file's first line, counted from 1. */
+static long long state_field(const ts_server *own, const char *n)
+{
+    char program[32];
+
+    snprintf(program, sizeof program, "NR == 1 { print $%s }", n);
+    return strtoll(output_of((const char *[]){"awk", program, state_path(own, "stopped"), NULL}), NULL, 10);
+}
+
+/* A step forward ends leases early. One that was undone during the stop may have done so too. */
+static void a_clock_step_either_way_is_no_proof(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    char edit[96];
+    (void)state;
+
+    for (long long step = -3000000; step <= 3000000; step += 6000000) {
+        ts_check(vouches(NULL), "%s", output);
+        ts_equal(pre_stop(own), 0);
+        long long offset = state_field(own, "3");
+        snprintf(edit, sizeof edit, "1s/ %lld / %lld /", offset, offset + step);
+        ts_equal(run_with((const char *[]){"sed", "-i", edit, state_path(own, "stopped"), NULL}), 0);
+        start_again(own);
+        expect_no_proof(own, "clock was set");
+    }
+}
+
+/* The server's clock ends the pause, and it may run faster than ours. */
+static void the_end_of_the_pause_allows_for_drift(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(pre_stop(own), 0);
+    int64_t paused_by = ts_now_ms();
+    ts_between(state_field(own, "4") / 1000000 - paused_by, 1, 30000 - 300);
+}
+
+static void a_repeated_keyspace_counts_once(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(run_hook("ExecStop", own, ts_server_url(own), "0:rl: 0:rl:"), 0);
+    start_again(own);
+    ts_equal(run_hook("ExecStartPost", own, ts_server_url(own), "0:rl: 00:rl:"), 0);
+    ts_check(strchr(output, '\n') == strrchr(output, '\n'), "it says: %s", output);
+    expect_no_grace_period();
+}
+
+/* systemd appends a drop-in's commands to the unit's own, unless an empty assignment comes first. */
+static void the_drop_in_stops_first(void **state)
+{
+    (void)state;
+    ts_check(strcmp(output_of((const char *[]){"grep", "-m1", "^ExecStop=", DROP_IN, NULL}), "ExecStop=\n") == 0, "%s", output);
 }
 
 static void several_prefixes_and_databases(void **state)
@@ -281,7 +428,7 @@ static void a_denied_command_is_no_proof(void **state)
         ts_command(own, "ACL SETUSER tool +@all %s", denied[i]);
         setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe)
         output_with("pre-stop", "--state", more);
-        ts_equal(output_end, i < 6 ? 69 : 0);
+        ts_equal(output_end, i < 6 ? 77 : 0);
         ts_check(!strstr(output, "secret"), "it says: %s", output);
         if (output_end)
             expect_no_pause(own);
@@ -307,6 +454,13 @@ static void a_unix_socket_with_a_password(void **state)
     ts_server_restart(own);
     ts_equal(run_tool("post-start", "--state", path), 0);
     expect_no_grace_period();
+    snprintf(url, sizeof url, "unix://:wrong@%s", ts_server_path(own));
+    setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe)
+    ts_equal(run_tool("pre-stop", "--state", path), 77);
+    ts_equal(run_tool("post-start", "--state", path), 77);
+    snprintf(url, sizeof url, "unix://%s", ts_server_path(own));
+    ts_equal(run_tool("pre-stop", "--state", path, "--urls", url), 77);
+    ts_equal(run_tool("post-start", "--state", path, "--urls", url), 77);
 }
 
 static void mistakes_do_no_harm(void **state)
@@ -318,7 +472,7 @@ static void mistakes_do_no_harm(void **state)
     ts_command(own, "SAVE");
     snprintf(path, sizeof path, "%s/dump.rdb", ts_server_dir(own));
     ts_equal(run_tool("pre-stop", "--state", path), 78);
-    ts_equal(run_tool("post-start", "--state", path), 1);
+    ts_equal(run_tool("post-start", "--state", path), 0);
     copy_file(own, "dump.rdb", "still-there");
     ts_equal(run_tool("pre-stop", "--state", "/nonexistent/state"), 71);
     ts_equal(run_tool("pre-stop"), 64);
@@ -332,7 +486,7 @@ static void mistakes_do_no_harm(void **state)
     ts_server_pause(own);
     int64_t begun = ts_mono_ms();
     ts_equal(run_tool("pre-stop", "--state", path, "--node-timeout", "1m"), 69);
-    ts_between(ts_mono_ms() - begun, 2000, 2500 + ts_held_up_ms());
+    ts_took(ts_mono_ms() - begun, 2000, 2500 + ts_held_up_ms());
 }
 
 static int skip_old_servers(void **state)
@@ -348,6 +502,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ts_test(a_restart_with_a_snapshot_resumes),
         ts_test(a_restart_with_an_append_only_file_resumes),
+        ts_test(a_rewritten_append_only_file_resumes),
+        ts_test(an_older_append_only_file_is_no_proof),
+        ts_test(an_older_base_file_is_no_proof),
         ts_test(an_extension_in_the_append_only_file_counts),
         ts_test(the_server_still_saves_as_it_is_configured),
         ts_test(a_client_that_came_first_resumes),
@@ -359,9 +516,15 @@ int main(void)
         ts_test(an_unnoticed_crash_is_not_forgotten),
         ts_test(an_earlier_grace_period_runs_on),
         ts_test(a_mark_is_revoked),
+        ts_test(a_mark_without_ids_is_passed_on),
+        ts_test(a_valid_canary_starts_no_grace_period),
         ts_test(a_replica_could_take_the_address),
         ts_test(a_server_that_was_a_replica_is_no_proof),
         ts_test(damaged_or_outdated_files_are_no_proof),
+        ts_test(a_clock_step_either_way_is_no_proof),
+        ts_test(the_end_of_the_pause_allows_for_drift),
+        ts_test(a_repeated_keyspace_counts_once),
+        ts_test(the_drop_in_stops_first),
         ts_test(several_prefixes_and_databases),
         ts_test(a_denied_command_is_no_proof),
         ts_test(a_unix_socket_with_a_password),
