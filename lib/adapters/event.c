@@ -160,10 +160,10 @@ int rl_async_new(struct event_base *base, int priority, const char *urls, const 
     if (ret_error_at)
         *ret_error_at = SIZE_MAX;
     if (!base || !ret_async || priority < -1 || priority >= event_base_get_npriorities(base))
-        return RL_E_INVALID;
+        return rli_async_fail(RL_E_INVALID);
     adapter = adapter_new(base, priority);
     if (!adapter)
-        return RL_E_NO_MEMORY;
+        return rli_async_fail(RL_E_NO_MEMORY);
     rc = rli_async_new(RL_VERSION_STRING, &vtable, adapter, urls, options, &adapter->async, ret_error_at);
     if (rc) {
         adapter_free(adapter);
@@ -171,7 +171,7 @@ int rl_async_new(struct event_base *base, int priority, const char *urls, const 
     }
     if (!add_new(adapter, &adapter->waker, rli_async_waker_fd(adapter->async), EV_READ | EV_PERSIST, on_woken, adapter)) {
         rli_async_discard(adapter->async); /* frees the adapter */
-        return RL_E_NO_MEMORY;
+        return rli_async_fail(RL_E_NO_MEMORY);
     }
     *ret_async = adapter->async;
     return RL_OK;

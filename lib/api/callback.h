@@ -22,6 +22,7 @@ struct rli_loop { /* what the front asks of a loop; `loop` is the adapter's own 
 /* As rl_async_new. `loop` is the adapter's until RL_OK. */
 RL_API int rli_async_new(const char *version, const struct rli_loop *vtable, void *loop, const char *urls,
                          const rl_options *options, rl_async **ret_async, size_t *ret_error_at);
+RL_API int rli_async_fail(int status);                /* sets rl_last_error, and returns the status */
 RL_API void rli_async_discard(rl_async *async);       /* undoes rli_async_new, and frees `loop` */
 RL_API int rli_async_waker_fd(const rl_async *async); /* a timer and more; readable: call rli_async_woken */
 

@@ -4,6 +4,7 @@
 #define RLI_CLIENT_H
 
 #include "api/held.h"
+#include "api/last_error.h"
 #include "api/owners.h"
 #include "api/report.h"
 #include "deadlock/detector.h"
@@ -116,5 +117,14 @@ void rli_fill_nodes(rl_report *report, const struct rli_client *client, const st
 
 /* Do the two URLs share an address, however it is written? Different services of the same Sentinels do not. */
 bool rli_same_endpoint(const struct rli_url *a, const struct rli_url *b);
+
+#define RLI_CANNOT_VOUCH "this call needs a client whose trust is not RL_TRUST_ALL"
+
+/* Does the handle belong to the other API than the call? Then that is noted as the cause. */
+static inline bool rli_other_api(const rl_lock *handle, bool call_is_async)
+{
+    return handle->env->on_loop != call_is_async &&
+           rli_invalid(call_is_async ? "the handle is of a blocking client" : "the handle is of an rl_async");
+}
 
 #endif

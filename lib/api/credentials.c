@@ -2,6 +2,7 @@
 /* credentials.c - replaces the passwords and TLS files of a running client, for both APIs. */
 #include "api/async.h"
 #include "api/blocking.h"
+#include "api/last_error.h"
 #include "io/io.h"
 
 static int set_credentials(struct rli_client *client, size_t node, const char *user, const char *password)
@@ -15,16 +16,18 @@ static int set_credentials(struct rli_client *client, size_t node, const char *u
 static int reload_tls(struct rli_client *client, const rl_tls *theirs)
 {
     struct rli_tls_context *fresh;
-    struct rli_fault ignored;
+    struct rli_fault fault = {0};
     rl_tls options;
 
     if (rli_guard_forked(client->env.guard))
         return RL_E_FORKED;
-    int rc = client->env.tls ? rli_tls_options_read(theirs, &options) : RL_E_INVALID;
+    int rc = client->env.tls ? rli_tls_options_read(theirs, &options) : rli_invalid("no URL of the client uses TLS");
     if (rc == RL_OK)
-        rc = rli_urls_merge_tls(client->urls, client->env.terms.nodes, &options, &ignored);
+        rc = rli_urls_merge_tls(client->urls, client->env.terms.nodes, &options, &fault);
     if (rc == RL_OK)
-        rc = rli_tls_context_new(&options, &fresh, &ignored.what); /* reads files, so outside the mutex */
+        rc = rli_tls_context_new(&options, &fresh, &fault.what); /* reads files, so outside the mutex */
+    if (rc && fault.what)
+        rli_cause_fault(fault.what, SIZE_MAX);
     if (rc)
         return rc;
     struct rli_call call = rli_enter(client);
@@ -35,32 +38,32 @@ static int reload_tls(struct rli_client *client, const rl_tls *theirs)
 
 int rl_client_set_credentials(rl_client *client, const char *user, const char *password)
 {
-    return client ? set_credentials(&client->base, RLI_ALL_NODES, user, password) : RL_E_INVALID;
+    return rli_conclude(client ? set_credentials(&client->base, RLI_ALL_NODES, user, password) : RL_E_INVALID);
 }
 
 int rl_client_set_node_credentials(rl_client *client, size_t node, const char *user, const char *password)
 {
-    return client && node < RL_MAX_NODES ? set_credentials(&client->base, node, user, password) : RL_E_INVALID;
+    return rli_conclude(client && node < RL_MAX_NODES ? set_credentials(&client->base, node, user, password) : RL_E_INVALID);
 }
 
 int rl_client_reload_tls(rl_client *client, const rl_tls *tls)
 {
-    return client ? reload_tls(&client->base, tls) : RL_E_INVALID;
+    return rli_conclude(client ? reload_tls(&client->base, tls) : RL_E_INVALID);
 }
 
 int rl_async_set_credentials(rl_async *async, const char *user, const char *password)
 {
-    return async ? set_credentials(&async->base, RLI_ALL_NODES, user, password) : RL_E_INVALID;
+    return rli_conclude(async ? set_credentials(&async->base, RLI_ALL_NODES, user, password) : RL_E_INVALID);
 }
 
 int rl_async_set_node_credentials(rl_async *async, size_t node, const char *user, const char *password)
 {
-    return async && node < RL_MAX_NODES ? set_credentials(&async->base, node, user, password) : RL_E_INVALID;
+    return rli_conclude(async && node < RL_MAX_NODES ? set_credentials(&async->base, node, user, password) : RL_E_INVALID);
 }
 
 int rl_async_reload_tls(rl_async *async, const rl_tls *tls)
 {
-    return async ? reload_tls(&async->base, tls) : RL_E_INVALID;
+    return rli_conclude(async ? reload_tls(&async->base, tls) : RL_E_INVALID);
 }
 
 /* The caller holds the mutex. Returns how many nodes have changed, or RL_E_NO_MEMORY. */
@@ -88,7 +91,7 @@ static int update(struct rli_client *base, const struct rli_url *urls, uint32_t 
 static int update_credentials(struct rli_client *client, const char *urls, size_t *ret_changed)
 {
     struct rli_url parsed[RL_MAX_NODES];
-    struct rli_fault fault;
+    struct rli_fault fault = {.at = SIZE_MAX};
     uint32_t count;
 
     if (!urls)
@@ -96,8 +99,10 @@ static int update_credentials(struct rli_client *client, const char *urls, size_
     if (rli_guard_forked(client->env.guard))
         return RL_E_FORKED;
     int rc = rli_urls_parse(urls, parsed, &count, &fault);
-    if (rc)
+    if (rc) {
+        rli_cause_fault(fault.what, fault.at);
         return rc;
+    }
     struct rli_call call = rli_enter(client);
     int changed = update(client, parsed, count);
     rli_urls_free(parsed, count);
@@ -108,12 +113,12 @@ static int update_credentials(struct rli_client *client, const char *urls, size_
 
 int rl_client_update_credentials(rl_client *client, const char *urls, size_t *ret_changed)
 {
-    return client ? update_credentials(&client->base, urls, ret_changed) : RL_E_INVALID;
+    return rli_conclude(client ? update_credentials(&client->base, urls, ret_changed) : RL_E_INVALID);
 }
 
 int rl_async_update_credentials(rl_async *async, const char *urls, size_t *ret_changed)
 {
     if (!async)
-        return RL_E_INVALID;
-    return async->base.env.closed ? RL_E_CLOSED : update_credentials(&async->base, urls, ret_changed);
+        return rli_conclude(RL_E_INVALID);
+    return rli_conclude(async->base.env.closed ? RL_E_CLOSED : update_credentials(&async->base, urls, ret_changed));
 }

@@ -94,7 +94,7 @@ int rl_async_open(const char *urls, const rl_options *options, rl_async **ret_as
 static int check_client(const rl_async *async)
 {
     if (!async || async->vtable != &vtable)
-        return RL_E_INVALID;
+        return rli_invalid("this call needs a client of rl_async_open");
     /* A child shares the set with its parent, and would take the parent's signal. */
     return rli_guard_forked(async->base.env.guard) ? RL_E_FORKED : RL_OK;
 }
@@ -103,7 +103,7 @@ int rl_async_fd(const rl_async *async)
 {
     int rc = check_client(async);
 
-    return rc ? rc : ((const struct driver *)async->loop)->set.fd;
+    return rc ? rli_conclude(rc) : ((const struct driver *)async->loop)->set.fd;
 }
 
 static void dispatch(rl_async *async, struct driver *driver)
@@ -127,7 +127,7 @@ int rl_async_process(rl_async *async)
     int cancel_state, rc = check_client(async);
 
     if (rc || async->in_callback)
-        return rc ? rc : RL_E_INVALID;
+        return rli_conclude(rc ? rc : rli_invalid("rl_async_process was called from a callback"));
     driver = async->loop;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     driver->processing = true;
@@ -143,5 +143,5 @@ int rl_async_process(rl_async *async)
     else if (driver->turn_wanted)
         defer(driver);
     pthread_setcancelstate(cancel_state, NULL);
-    return rc;
+    return rli_conclude(rc);
 }

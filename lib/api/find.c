@@ -90,6 +90,7 @@ static int run_pttls(rl_client *client, struct page *page, rl_report *report)
         if (status == RL_OK && op->status != RL_OK && !overtaken) {
             status = op->status;
             rli_fill_nodes(report, &client->base, op->results);
+            rli_cause_results(&client->base, op->results);
         }
     }
     return status;
@@ -148,12 +149,12 @@ int rl_find_locks(rl_client *client, size_t node, const char *pattern, uint64_t 
 
     rli_report_reset(report);
     if (!client || !pattern || !cursor || !found || node >= client->base.env.terms.nodes)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
     with_prefix = client->base.env.prefix_len;
-    if (rli_name_check(pattern, strnlen(pattern, RL_MAX_NAME + 1), with_prefix))
-        return RL_E_INVALID;
+    if (rli_bad_name(pattern, strnlen(pattern, RL_MAX_NAME + 1), with_prefix))
+        return rli_conclude(RL_E_INVALID);
     if (rli_guard_forked(client->base.env.guard))
-        return RL_E_FORKED;
+        return rli_conclude(RL_E_FORKED);
     call = rli_enter(&client->base);
     if (client->base.urls[node].kind == RLI_URL_CLUSTER)
         status = rli_leave(&call, scan_cluster(client, pattern, *cursor, &page, report));
@@ -165,5 +166,5 @@ int rl_find_locks(rl_client *client, size_t node, const char *pattern, uint64_t 
     if (status == RL_OK)
         *cursor = page.cursor;
     rli_free(page.candidates);
-    return rli_conclude_error(status);
+    return rli_conclude(status);
 }

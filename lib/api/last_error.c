@@ -2,24 +2,18 @@
 /* last_error.c - keeps each thread's last failure as one line. */
 #include "api/last_error.h"
 
-#include <stdbool.h>
+#include "env/options.h"
+
 #include <stdio.h>
 #include <string.h>
 
-enum { LINE_SIZE = 1024 };
+enum { LINE_SIZE = RLI_ERROR_LINE };
 
 /* The cause is written first. It moves back when the status is put before it. */
 static _Thread_local struct {
     char line[LINE_SIZE];
     bool has_cause;
 } last;
-
-void rli_cause_report(const rl_report *report)
-{
-    last.has_cause = rl_report_count(report) > 0;
-    if (last.has_cause)
-        rl_report_format(report, last.line, LINE_SIZE);
-}
 
 void rli_cause_fault(int fault, size_t at)
 {
@@ -32,8 +26,23 @@ void rli_cause_fault(int fault, size_t at)
 
 void rli_cause_text(const char *text)
 {
-    last.has_cause = true;
-    snprintf(last.line, LINE_SIZE, "%s", text);
+    last.has_cause = text != NULL;
+    snprintf(last.line, LINE_SIZE, "%s", text ? text : "");
+}
+
+int rli_invalid(const char *cause)
+{
+    rli_cause_text(cause);
+    return RL_E_INVALID;
+}
+
+bool rli_bad_name(const void *name, size_t name_len, bool with_prefix)
+{
+    int fault = rli_name_fault(name, name_len, with_prefix);
+
+    if (fault)
+        rli_cause_fault(fault, SIZE_MAX);
+    return fault;
 }
 
 void rli_cause_prefix(const char *text)

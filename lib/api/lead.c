@@ -23,9 +23,9 @@ int rl_election_new(rl_client *client, const rl_election_options *options, rl_el
     if (ret_election)
         *ret_election = NULL;
     if (!client || !options || !ret_election)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
     if (rli_guard_forked(client->base.env.guard))
-        return RL_E_FORKED;
+        return rli_conclude(RL_E_FORKED);
     inside = rli_enter(&client->base);
     rc = rli_start_keeper(client) ? rli_office_make(inside.client, options, ret_election) : RL_E_NO_MEMORY;
     if (rc == RL_OK) {
@@ -33,7 +33,7 @@ int rl_election_new(rl_client *client, const rl_election_options *options, rl_el
         (*ret_election)->stopped = client->base.elections.stopped = &client->stopped;
         (*ret_election)->call = call;
     }
-    return rli_flush_and_leave(&inside, rc);
+    return rli_conclude(rli_flush_and_leave(&inside, rc));
 }
 
 /* ---- Whoever is there to lead ------------------------------------------------------------------------------------------------------------ */
@@ -60,8 +60,10 @@ static int await(rl_election *election, rli_instant until, rl_election_event *re
         }
         if (is_over(election))
             return RL_CANCELED;
-        if (now >= until)
+        if (now >= until) {
+            rli_cause_text("the election had no event within timeout_ms");
             return RL_BUSY;
+        }
         election->waiter = &waiter;
         rli_election_wait_until(election, until);
         rli_poll_flush(poll, now);
@@ -79,7 +81,7 @@ static int enter_to_wait(rl_election *election, struct rli_call *ret_inside)
     if (rc)
         return rc;
     if (election->entered || election->callback)
-        return rli_flush_and_leave(ret_inside, RL_E_INVALID);
+        return rli_flush_and_leave(ret_inside, rli_invalid("another call, or a callback, takes this election's events"));
     election->entered = election->attended = true;
     return RL_OK;
 }
@@ -92,9 +94,9 @@ int rl_election_next(rl_election *election, int64_t timeout_ms, rl_election_even
     int rc;
 
     if (!size || timeout_ms < RL_FOREVER)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
     if ((rc = enter_to_wait(election, &inside)))
-        return rc;
+        return rli_conclude(rc);
     if (election->alarm) /* what comes now sets it again */
         rli_alarm_set(election->alarm - 1, RLI_NEVER);
     rc = await(election, timeout_ms == RL_FOREVER ? RLI_NEVER : rli_add(rli_now(), rli_from_ms(timeout_ms)), &event);
@@ -103,7 +105,7 @@ int rl_election_next(rl_election *election, int64_t timeout_ms, rl_election_even
         ret_event->size = size < sizeof event ? size : sizeof event;
         (void)rli_struct_write(ret_event, &event, sizeof event);
     }
-    return rli_flush_and_leave(&inside, rc);
+    return rli_conclude(rli_flush_and_leave(&inside, rc));
 }
 
 int rl_election_fd(rl_election *election)
@@ -112,17 +114,17 @@ int rl_election_fd(rl_election *election)
     int rc = rli_office_enter(election, &inside), alarm;
 
     if (rc)
-        return rc;
+        return rli_conclude_error(rc);
     if (election->callback)
-        return rli_flush_and_leave(&inside, RL_E_INVALID);
+        return rli_conclude_error(rli_flush_and_leave(&inside, rli_invalid("a callback takes this election's events")));
     if (!election->alarm) {
         alarm = rli_alarm_new();
         if (alarm < 0)
-            return rli_flush_and_leave(&inside, RL_E_NO_MEMORY);
+            return rli_conclude_error(rli_flush_and_leave(&inside, RL_E_NO_MEMORY));
         election->alarm = alarm + 1;
         rli_alarm_set(alarm, 0); /* there may be something already, and the first rl_election_next is due */
     }
-    return rli_flush_and_leave(&inside, election->alarm - 1);
+    return rli_conclude_error(rli_flush_and_leave(&inside, election->alarm - 1));
 }
 
 /* Until this process leads; RL_OK, or why it never will. */
@@ -136,9 +138,9 @@ static int await_office(rl_election *election, int64_t *ret_term)
         if (event.kind == RL_ELECTION_LEADING)
             return RL_OK;
         if (event.kind == RL_ELECTION_FAILED)
-            return event.status;
+            return event.status; /* explained with its event */
     }
-    return rc;
+    return rli_conclude(rc);
 }
 
 /* The work has returned: until the lock is free, or lost. */
@@ -159,7 +161,7 @@ int rl_election_run(rl_election *election, rl_lead_cb *work, void *user_data)
     int rc = work ? enter_to_wait(election, &inside) : RL_E_INVALID, result = 0;
 
     if (rc)
-        return rc;
+        return rli_conclude(rc);
     election->runs = true;
     if (election->failed && election->campaigns) /* the credentials may be right by now */
         rli_election_campaign(election, true, rli_now());
@@ -186,10 +188,10 @@ int rl_leader_ask(rl_client *client, const void *name, size_t name_len, void *bu
     int status;
 
     rli_report_reset(report);
-    if (!client || !buffer || !size || rli_name_check(name, name_len, client->base.env.prefix_len))
-        return RL_E_INVALID;
+    if (!client || !buffer || !size || rli_bad_name(name, name_len, client->base.env.prefix_len))
+        return rli_conclude(RL_E_INVALID);
     if (rli_guard_forked(client->base.env.guard))
-        return RL_E_FORKED;
+        return rli_conclude(RL_E_FORKED);
     inside = rli_enter(&client->base);
     status = rli_run_once(client, rli_prepare_leader_query(&client->base, name, name_len, &view), report);
     if (status == RL_OK) {
@@ -197,5 +199,5 @@ int rl_leader_ask(rl_client *client, const void *name, size_t name_len, void *bu
         ret_leader->size = size < sizeof leader ? size : sizeof leader;
         (void)rli_struct_write(ret_leader, &leader, sizeof leader);
     }
-    return rli_conclude_error(rli_flush_and_leave(&inside, status));
+    return rli_conclude(rli_flush_and_leave(&inside, status));
 }

@@ -41,6 +41,9 @@ void rli_explain_event(const struct rli_client *client, const rl_election *elect
     if (event->kind == RL_ELECTION_FAILED) {
         rli_cause_results(client, election->refusal->results);
         (void)rli_conclude(event->status);
+    } else if (event->status) {
+        rli_cause_text(event->kind == RL_ELECTION_FREE ? "the leader's lock was not released" : "the leader's record was not read");
+        (void)rli_conclude(event->status);
     } else if (event->kind == RL_ELECTION_STOP && event->reason == RL_STOP_NOT_RENEWED) {
         if (rli_renewal_failure_status(&client->engine.keep.failure, rli_now()) == RL_OK)
             rli_cause_text("it was not renewed in time (" LONGER_TTL ")");

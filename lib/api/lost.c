@@ -25,9 +25,9 @@ static int alarm_of(rl_lock *lock)
 int rl_lock_lost_fd(rl_lock *lock)
 {
     struct rli_call call;
-    int rc = !lock || lock->env->on_loop ? RL_E_INVALID : rli_enter_open(rli_client_of(lock), &call);
+    int rc = !lock || rli_other_api(lock, false) ? RL_E_INVALID : rli_enter_open(rli_client_of(lock), &call);
 
-    return rc ? rc : rli_leave(&call, alarm_of(rli_lock_of(lock)));
+    return rli_conclude_error(rc ? rc : rli_leave(&call, alarm_of(rli_lock_of(lock))));
 }
 
 /* RL_LOST or RL_CANCELED if the lock is over, else RL_OK. An imported one that nobody has extended yet is not over. */
@@ -70,10 +70,8 @@ static int watch(rl_lock *handle, rli_instant until)
 
     if (watches_lock && (watches_alias || handle == lock))
         rc = client->env.closed ? RL_E_CLOSED : wait_lost(handle, lock, until);
-    if (rc == RL_LOST) {
+    if (rc == RL_LOST)
         rli_cause_loss(lock);
-        (void)rli_conclude(rc);
-    }
     if (watches_alias)
         rli_lock_unwatch(handle);
     if (watches_lock)
@@ -84,11 +82,11 @@ static int watch(rl_lock *handle, rli_instant until)
 
 int rl_lock_wait_lost(rl_lock *lock, int64_t timeout_ms)
 {
-    if (!lock || lock->env->on_loop || timeout_ms < RL_FOREVER)
-        return RL_E_INVALID;
+    if (!lock || rli_other_api(lock, false) || timeout_ms < RL_FOREVER)
+        return rli_conclude(RL_E_INVALID);
     if (rli_guard_forked(lock->env->guard))
-        return RL_E_FORKED;
-    return watch(lock, timeout_ms == RL_FOREVER ? RLI_NEVER : rli_add(rli_now(), rli_from_ms(timeout_ms)));
+        return rli_conclude(RL_E_FORKED);
+    return rli_conclude(watch(lock, timeout_ms == RL_FOREVER ? RLI_NEVER : rli_add(rli_now(), rli_from_ms(timeout_ms))));
 }
 
 int rl_lock_lost_reason(rl_lock *lock)
@@ -104,19 +102,21 @@ int rl_lock_lost_reason(rl_lock *lock)
     return rli_leave(&call, lock->lost);
 }
 
-int rl_lock_touch(rl_lock *lock)
+int rl_lock_touch(rl_lock *handle)
 {
-    lock = rli_lock_of(lock);
+    rl_lock *lock = rli_lock_of(handle);
     struct rli_limits *limits = lock ? rli_lock_limits(lock) : NULL;
+    bool is_watched = limits && limits->touch_within != RLI_NEVER;
     rli_instant now;
 
-    if (!limits || limits->touch_within == RLI_NEVER)
-        return RL_E_INVALID;
+    if (!is_watched && !(handle != lock && rli_alias_may_touch(handle)))
+        return rli_conclude(rli_invalid("this call needs a lock that was requested with touch_within_ms"));
     if (rli_guard_forked(lock->env->guard))
-        return RL_E_FORKED;
+        return rli_conclude(RL_E_FORKED);
     now = rli_now();
-    atomic_store_explicit(&limits->touched_at, now, memory_order_relaxed);
-    return rli_lock_tell(lock, 1, now) > 0 ? RL_OK : RL_LOST;
+    if (is_watched)
+        atomic_store_explicit(&limits->touched_at, now, memory_order_relaxed);
+    return rli_conclude(rli_lock_tell(lock, 1, now) > 0 ? RL_OK : RL_LOST);
 }
 
 int rl_lock_stop_renewing(rl_lock *lock)
@@ -125,14 +125,14 @@ int rl_lock_stop_renewing(rl_lock *lock)
     struct rli_call call;
 
     if (!lock)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
     if (rli_guard_forked(client->env.guard))
-        return RL_E_FORKED;
+        return rli_conclude(RL_E_FORKED);
     call = rli_enter(client);
     if (rli_is_alias(lock) && rli_alias_is_shared(lock))
-        return rli_leave(&call, RL_E_INVALID);
+        return rli_conclude(rli_leave(&call, rli_invalid(RLI_OTHER_HANDLES)));
     rli_keep_stop(&client->engine.keep, rli_lock_of(lock), rli_now());
-    return rli_leave(&call, RL_OK);
+    return rli_conclude(rli_leave(&call, RL_OK));
 }
 
 void rl_lock_free(rl_lock *lock)

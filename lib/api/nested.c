@@ -17,6 +17,7 @@ struct alias { /* It follows the rl_lock, in the place of the leases. */
     rl_lock *next, **link;
     rl_event_cb *on_event;
     void *event_data;
+    bool may_touch;
 };
 
 static struct alias *data_of(const rl_lock *alias)
@@ -50,6 +51,30 @@ bool rli_alias_is_shared(const rl_lock *alias)
     return data_of(data_of(alias)->hold->handles)->next != NULL;
 }
 
+bool rli_alias_may_touch(const rl_lock *alias)
+{
+    return data_of(alias)->may_touch;
+}
+
+int rli_handle_prepare_extend(rl_lock *handle, int64_t ttl_ms, struct rli_op **ret_op)
+{
+    rl_lock *lock = rli_lock_of(handle);
+    rli_span renewal_ttl = lock->ttl;
+    int status = rli_prepare_extend(lock, ttl_ms, ret_op);
+
+    if (status || handle == lock)
+        return status;
+    data_of(handle)->hold->extender = handle;
+    if (data_of(handle)->next)
+        lock->ttl = renewal_ttl;
+    return RL_OK;
+}
+
+struct rli_op *rli_alias_extension(const rl_lock *alias)
+{
+    return data_of(alias)->hold->extender == alias ? alias->target->extending : NULL;
+}
+
 /* The mutex is free meanwhile, so the owner may re-enter the lock. */
 static void await_event(const rl_lock *alias)
 {
@@ -72,6 +97,8 @@ rl_lock *rli_alias_end(rl_lock *alias, int *ret_status)
     *data->link = data->next;
     if (data->next)
         data_of(data->next)->link = data->link;
+    if (hold->extender == alias)
+        hold->extender = NULL;
     rli_lock_unref(alias);
     if (hold->handles) {
         *ret_status = client->env.closed ? RL_E_CLOSED : rli_keep_is_over(&client->engine.keep, lock, rli_now()) ? RL_LOST : RL_OK;
@@ -216,8 +243,11 @@ int rli_acquisition_begin(struct rli_client *client, const rl_request *request, 
     int status = RL_E_NO_MEMORY;
 
     if (acquisition) {
-        *acquisition = (struct rli_acquisition){
-            .client = client, .owner = owner, .on_event = request->on_event, .event_data = request->event_data};
+        *acquisition = (struct rli_acquisition){.client = client,
+                                                .owner = owner,
+                                                .on_event = request->on_event,
+                                                .event_data = request->event_data,
+                                                .may_touch = request->touch_within_ms != 0};
         owner->acquisition = *ret_acquisition = acquisition;
         status = prepare(acquisition, request, names, ret_fault);
         if (status)
@@ -273,11 +303,10 @@ static void undo_reentry(struct rli_acquisition *acquisition)
     rli_client_take_handle(client, lock);
 }
 
-static void set_cause(const struct rli_client *client, rl_report *report, const char *text)
+static void set_cause(rl_report *report, const char *text)
 {
     rli_report_set_cause(report, text);
-    if (!client->env.on_loop)
-        rli_cause_text(text);
+    rli_cause_text(text);
 }
 
 static void end_wait(const struct rli_acquisition *acquisition, int status, rl_report *report)
@@ -285,7 +314,7 @@ static void end_wait(const struct rli_acquisition *acquisition, int status, rl_r
     const char *cycle = rli_wait_take_cycle(acquisition->wait);
 
     if (cycle && status == RL_E_DEADLOCK)
-        set_cause(acquisition->client, report, cycle);
+        set_cause(report, cycle);
     if (rli_wait_end(acquisition->wait))
         acquisition->client->flush(acquisition->client);
 }
@@ -300,7 +329,7 @@ static void explain(const struct rli_acquisition *acquisition, int status, rl_re
              status == RL_LOST         ? "which is lost: end its handles first"
              : status == RL_E_TOO_SLOW ? "but less than min_validity_ms of the lease is left"
                                        : "in a mode that keeps this request out");
-    set_cause(acquisition->client, report, text);
+    set_cause(report, text);
 }
 
 static void add_lock(struct rli_acquisition *acquisition, rl_lock *lock)
@@ -325,6 +354,7 @@ int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_repo
     if (*lock) {
         data_of(*lock)->on_event = acquisition->on_event;
         data_of(*lock)->event_data = acquisition->event_data;
+        data_of(*lock)->may_touch = acquisition->may_touch;
         acquisition->alias = NULL;
         acquisition->hold = NULL;
     } else if (acquisition->is_local && acquisition->alias) {

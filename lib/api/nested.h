@@ -20,6 +20,7 @@ struct rli_acquisition {
     char held[96];         /* if it is local: the name of the owner's lock, for messages */
     rl_event_cb *on_event; /* of the request */
     void *event_data;
+    bool may_touch;
     rl_acquire_cb *callback; /* async API */
     void *user_data;
 };
@@ -40,6 +41,16 @@ int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_repo
 
 /* Does the alias share its lock with another one? */
 bool rli_alias_is_shared(const rl_lock *alias);
+#define RLI_OTHER_HANDLES "the lock was re-entered, and has other handles"
+
+/* Did its request have touch_within_ms? Any thread, without the mutex. */
+bool rli_alias_may_touch(const rl_lock *alias);
+
+/* As rli_prepare_extend, for any handle. Only a lock's oldest handle sets the ttl of its renewal (N3). */
+int rli_handle_prepare_extend(rl_lock *handle, int64_t ttl_ms, struct rli_op **ret_op);
+
+/* Async API: returns the running extension of the alias's lock if it was begun through this alias, or else NULL. */
+struct rli_op *rli_alias_extension(const rl_lock *alias);
 
 /* Ends an alias. Returns the handle of its lock if it was the last, which the caller has to end. Otherwise returns NULL, and
  * *ret_status is the result of a release. */

@@ -3,6 +3,7 @@
 #include "api/office.h"
 
 #include "api/async.h"
+#include "api/last_error.h"
 
 #include <string.h>
 
@@ -30,8 +31,9 @@ int rli_office_make(struct rli_client *client, const rl_election_options *theirs
 
     if (rc)
         return rc;
-    if (rli_election_fault(&options, &client->env.terms, client->env.prefix_len, &rules))
-        return RL_E_INVALID;
+    int fault = rli_election_fault(&options, &client->env.terms, client->env.prefix_len, &rules);
+    if (fault)
+        return rli_invalid(rl_strfault(fault));
     request = rli_election_request(&options, client->env.fence);
     wanted = rli_client_lock(client, &request, NULL);
     if (!wanted)
@@ -62,9 +64,9 @@ int rl_async_election_new(rl_async *async, const rl_election_options *options, r
     if (ret_election)
         *ret_election = NULL;
     if (!async || !options || !cb || !ret_election)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
     if (rli_guard_forked(async->base.env.guard))
-        return RL_E_FORKED;
+        return rli_conclude(RL_E_FORKED);
     inside = rli_enter(&async->base);
     rc = async->base.env.closed ? RL_E_CLOSED : rli_office_make(inside.client, options, ret_election);
     if (rc == RL_OK) {
@@ -72,7 +74,7 @@ int rl_async_election_new(rl_async *async, const rl_election_options *options, r
         (*ret_election)->user_data = user_data;
         (*ret_election)->attended = true;
     }
-    return rli_flush_and_leave(&inside, rc);
+    return rli_conclude(rli_flush_and_leave(&inside, rc));
 }
 
 void rl_election_free(rl_election *election)
@@ -94,21 +96,24 @@ void rl_election_free(rl_election *election)
 
 static int advice(struct rli_standing standing)
 {
-    return standing.step == RLI_TERM_LEADS ? RL_OK : standing.step == RLI_TERM_STOPS ? RL_CANCELED : RL_LOST;
+    if (standing.step == RLI_TERM_LEADS)
+        return RL_OK;
+    rli_cause_text(standing.step == RLI_TERM_STOPS ? "the leader is to stop" : "this process does not lead");
+    return standing.step == RLI_TERM_STOPS ? RL_CANCELED : RL_LOST;
 }
 
 int rl_election_check(rl_election *election)
 {
     if (!election)
-        return RL_E_INVALID;
-    return forked(election) ? RL_E_FORKED : advice(rli_election_look(election, false, rli_now()));
+        return rli_conclude(RL_E_INVALID);
+    return rli_conclude(forked(election) ? RL_E_FORKED : advice(rli_election_look(election, false, rli_now())));
 }
 
 int rl_election_touch(rl_election *election)
 {
     if (!election || election->rules.touch_within == RLI_NEVER)
-        return RL_E_INVALID;
-    return forked(election) ? RL_E_FORKED : advice(rli_election_look(election, true, rli_now()));
+        return rli_conclude(rli_invalid("this call needs an election with touch_within_ms"));
+    return rli_conclude(forked(election) ? RL_E_FORKED : advice(rli_election_look(election, true, rli_now())));
 }
 
 static struct rli_standing standing_of(rl_election *election)
@@ -139,9 +144,9 @@ int rl_election_resign(rl_election *election, int64_t within_ms)
     int rc = within_ms < 0 ? RL_E_INVALID : rli_office_enter(election, &inside);
 
     if (rc)
-        return rc;
+        return rli_conclude(rc);
     rli_election_resign(election, rli_from_ms(within_ms), rli_now());
-    return rli_flush_and_leave(&inside, RL_OK);
+    return rli_conclude(rli_flush_and_leave(&inside, RL_OK));
 }
 
 int rl_election_stopped(rl_election *election, int64_t term)
@@ -149,7 +154,7 @@ int rl_election_stopped(rl_election *election, int64_t term)
     struct rli_call inside;
     int rc = rli_office_enter(election, &inside);
 
-    return rc ? rc : rli_flush_and_leave(&inside, rli_election_stopped(election, term, rli_now()));
+    return rli_conclude(rc ? rc : rli_flush_and_leave(&inside, rli_election_stopped(election, term, rli_now())));
 }
 
 int rl_election_campaign(rl_election *election, int on)
@@ -158,11 +163,11 @@ int rl_election_campaign(rl_election *election, int on)
     int rc = on != 0 && on != 1 ? RL_E_INVALID : rli_office_enter(election, &inside);
 
     if (rc)
-        return rc;
+        return rli_conclude(rc);
     rli_election_campaign(election, on, rli_now());
     if (election->runs) /* it may be over */
         election->call(election);
-    return rli_flush_and_leave(&inside, RL_OK);
+    return rli_conclude(rli_flush_and_leave(&inside, RL_OK));
 }
 
 int rl_election_proclaim(rl_election *election, const void *value, size_t value_len)
@@ -170,7 +175,7 @@ int rl_election_proclaim(rl_election *election, const void *value, size_t value_
     struct rli_call inside;
     int rc = (!value && value_len) || value_len > RL_MAX_LEADER_VALUE ? RL_E_INVALID : rli_office_enter(election, &inside);
 
-    return rc ? rc : rli_flush_and_leave(&inside, rli_election_proclaim(election, value, value_len, rli_now()));
+    return rli_conclude(rc ? rc : rli_flush_and_leave(&inside, rli_election_proclaim(election, value, value_len, rli_now())));
 }
 
 const rl_leader *rl_election_previous(rl_election *election)

@@ -20,6 +20,7 @@ struct rli_hold {
     struct rli_hold *next, **link; /* among those of its owner */
     rl_lock *lock;                 /* NULL until it is acquired */
     rl_lock *handles;              /* the newest first */
+    const rl_lock *extender;       /* async API: the handle whose extension is lock->extending, or was last */
     uint32_t count;
     struct rli_owner_entry names[];
 };

@@ -3,6 +3,7 @@
 #include "api/report.h"
 
 #include "api/finding.h"
+#include "api/last_error.h"
 #include "env/options.h"
 #include "env/text.h"
 #include "os/port.h"
@@ -94,9 +95,9 @@ struct rl_report {
 int rl_report_new(rl_report **ret_report)
 {
     if (!ret_report)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
     *ret_report = rli_calloc(sizeof **ret_report);
-    return *ret_report ? RL_OK : RL_E_NO_MEMORY;
+    return rli_conclude(*ret_report ? RL_OK : RL_E_NO_MEMORY);
 }
 
 void rl_report_free(rl_report *report)
@@ -256,7 +257,7 @@ static const char *cause_of(const rl_report *report, size_t i)
 int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret_result)
 {
     if (!report || !ret_result || i >= report->count)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
 
     rl_node_result result = {
         .node = report->nodes[i].url,
@@ -278,7 +279,7 @@ int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret_result
         .hint = report->nodes[i].hint,
         .cause = cause_of(report, i),
     };
-    return rli_struct_write(ret_result, &result, sizeof result);
+    return rli_conclude(rli_struct_write(ret_result, &result, sizeof result));
 }
 
 /* ---- Findings -------------------------------------------------------------------------------------------------------------------- */
@@ -311,8 +312,8 @@ int rl_report_finding(const rl_report *report, size_t i, rl_finding *ret_finding
     rl_finding finding = {0};
 
     if (!report || !ret_finding || !(finding.node = find(report, &i, &finding)))
-        return RL_E_INVALID;
-    return rli_struct_write(ret_finding, &finding, sizeof finding);
+        return rli_conclude(RL_E_INVALID);
+    return rli_conclude(rli_struct_write(ret_finding, &finding, sizeof finding));
 }
 
 /* ---- As one line --------------------------------------------------------------------------------------------------------------- */
@@ -415,4 +416,12 @@ int rl_report_format(const rl_report *report, char *buffer, size_t size)
                 add_node(&line, report, i, &hinted);
             }
     return (int)line.length;
+}
+
+void rli_cause_report(const rl_report *report)
+{
+    char line[RLI_ERROR_LINE];
+
+    rl_report_format(report, line, sizeof line);
+    rli_cause_text(rl_report_count(report) ? line : NULL);
 }

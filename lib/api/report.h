@@ -20,6 +20,7 @@ void rli_report_set_server(rl_report *report, uint32_t node, const char *address
 void rli_report_set_fault(rl_report *report, int fault); /* of a call that was refused */
 /* Why a call failed, where the nodes' answers do not tell. rl_report_format shows it in their place. */
 RLI_COLD void rli_report_set_cause(rl_report *report, const char *cause);
+RLI_COLD void rli_cause_report(const rl_report *report);       /* notes its line as the cause (last_error.h) */
 void rli_report_set_free_in(rl_report *report, rli_span span); /* RLI_NEVER: not known */
 
 #endif

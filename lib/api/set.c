@@ -2,8 +2,10 @@
 /* set.c - the public calls that read config, URL and token files. All of them go through read_text, which stops at the size of the
  * caller's buffer. */
 #include "api/client.h"
+#include "api/last_error.h"
 #include "env/config.h"
 #include "env/options.h"
+#include "env/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -77,7 +79,7 @@ static int check_urls(const char *urls, uint32_t line, size_t column, rl_read_er
     return rli_read_error(error, line, "column %zu: %s", column + 1, rl_strfault(fault.what));
 }
 
-/* Copies the error to a caller whose struct may have another size. */
+/* Sets rl_last_error, and copies the error to a caller whose struct may have another size. */
 static int conclude(int rc, rl_read_error *ours, rl_read_error *theirs)
 {
     if (theirs && theirs->size >= sizeof theirs->size) {
@@ -85,7 +87,15 @@ static int conclude(int rc, rl_read_error *ours, rl_read_error *theirs)
         memset(theirs, 0, size);
         memcpy(theirs, ours, size < sizeof *ours ? size : sizeof *ours);
     }
-    return rc;
+    if (rc && *ours->text)
+        rli_cause_text(ours->text);
+    return rli_conclude(rc);
+}
+
+int rl_duration_parse(const char *text, int64_t default_unit_ms, int64_t *ret_ms)
+{
+    return rli_duration_parse(text, default_unit_ms, ret_ms) ? rli_conclude(rli_invalid("not a duration such as 500ms or 1m30s"))
+                                                             : RL_OK;
 }
 
 int rl_text_read(const char *path, char *buffer, size_t size, rl_read_error *error)
@@ -196,6 +206,9 @@ int rl_options_read(const char *set, rl_options *options, char *buffer, size_t s
     if (ret_line)
         *ret_line = error.line;
     if (rc || !config.urls) {
+        if (!rc)
+            rli_read_error(&error, 0, "the file has no urls");
+        (void)conclude(RL_E_INVALID, &error, NULL);
         errno = rc ? error.sys_errno : ENODATA;
         return RL_E_INVALID;
     }

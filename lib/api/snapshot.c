@@ -2,6 +2,7 @@
 /* snapshot.c - see snapshot.h. */
 #include "api/snapshot.h"
 
+#include "api/last_error.h"
 #include "election/elect.h"
 #include "env/env.h"
 #include "env/log.h"
@@ -12,9 +13,9 @@
 int rl_stats_new(rl_stats **ret_stats)
 {
     if (!ret_stats)
-        return RL_E_INVALID;
+        return rli_conclude(RL_E_INVALID);
     *ret_stats = rli_calloc(sizeof **ret_stats);
-    return *ret_stats ? RL_OK : RL_E_NO_MEMORY;
+    return rli_conclude(*ret_stats ? RL_OK : RL_E_NO_MEMORY);
 }
 
 void rl_stats_free(rl_stats *stats)
@@ -73,26 +74,26 @@ void rli_snapshot_take(struct rl_stats *stats, const struct rli_client *client, 
 
 int rl_stats_get(const rl_stats *stats, rl_stats_values *ret_values)
 {
-    return stats && ret_values ? rli_struct_write(ret_values, &stats->values, sizeof stats->values) : RL_E_INVALID;
+    return rli_conclude(stats && ret_values ? rli_struct_write(ret_values, &stats->values, sizeof stats->values) : RL_E_INVALID);
 }
 
 int rl_stats_node(const rl_stats *stats, size_t i, rl_stats_node_values *ret_values)
 {
-    return stats && i < stats->nodes && ret_values
-               ? rli_struct_write(ret_values, &stats->node[i].values, sizeof stats->node[i].values)
-               : RL_E_INVALID;
+    return rli_conclude(stats && i < stats->nodes && ret_values
+                            ? rli_struct_write(ret_values, &stats->node[i].values, sizeof stats->node[i].values)
+                            : RL_E_INVALID);
 }
 
 int rl_stats_group(const rl_stats *stats, size_t i, rl_stats_group_values *ret_values)
 {
-    return stats && i < stats->groups && ret_values
-               ? rli_struct_write(ret_values, &stats->group[i].values, sizeof stats->group[i].values)
-               : RL_E_INVALID;
+    return rli_conclude(stats && i < stats->groups && ret_values
+                            ? rli_struct_write(ret_values, &stats->group[i].values, sizeof stats->group[i].values)
+                            : RL_E_INVALID);
 }
 
 int rl_stats_election(const rl_stats *stats, size_t i, rl_stats_election_values *ret_values)
 {
-    return stats && i < stats->elections && ret_values
-               ? rli_struct_write(ret_values, &stats->election[i].values, sizeof stats->election[i].values)
-               : RL_E_INVALID;
+    return rli_conclude(stats && i < stats->elections && ret_values
+                            ? rli_struct_write(ret_values, &stats->election[i].values, sizeof stats->election[i].values)
+                            : RL_E_INVALID);
 }

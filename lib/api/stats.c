@@ -2,6 +2,7 @@
 /* stats.c - the public calls that read a client's counters and its log, for both APIs. */
 #include "api/async.h"
 #include "api/blocking.h"
+#include "api/last_error.h"
 #include "api/snapshot.h"
 #include "env/log.h"
 
@@ -53,47 +54,47 @@ static int log_fd(struct rli_client *client)
     if (rc)
         return rc;
     if (!client->env.log)
-        return rli_leave(&call, RL_E_INVALID);
+        return rli_leave(&call, rli_invalid("the client has no log"));
     int fd = rli_log_fd(&client->env);
     return rli_leave(&call, fd == -1 ? RL_E_NO_MEMORY : fd);
 }
 
 int rl_client_stats(rl_client *client, rl_stats *stats)
 {
-    return client ? take_stats(&client->base, stats) : RL_E_INVALID;
+    return rli_conclude(client ? take_stats(&client->base, stats) : RL_E_INVALID);
 }
 
 int rl_client_log(rl_client *client, size_t records, uint32_t kinds)
 {
-    return client ? open_log(&client->base, records, kinds) : RL_E_INVALID;
+    return rli_conclude(client ? open_log(&client->base, records, kinds) : RL_E_INVALID);
 }
 
 int rl_client_log_read(rl_client *client, rl_log_record *ret_record)
 {
-    return client ? read_log(&client->base, ret_record) : RL_E_INVALID;
+    return rli_conclude_error(client ? read_log(&client->base, ret_record) : RL_E_INVALID);
 }
 
 int rl_client_log_fd(rl_client *client)
 {
-    return client ? log_fd(&client->base) : RL_E_INVALID;
+    return rli_conclude_error(client ? log_fd(&client->base) : RL_E_INVALID);
 }
 
 int rl_async_stats(rl_async *async, rl_stats *stats)
 {
-    return async ? take_stats(&async->base, stats) : RL_E_INVALID;
+    return rli_conclude(async ? take_stats(&async->base, stats) : RL_E_INVALID);
 }
 
 int rl_async_log(rl_async *async, size_t records, uint32_t kinds)
 {
-    return async ? open_log(&async->base, records, kinds) : RL_E_INVALID;
+    return rli_conclude(async ? open_log(&async->base, records, kinds) : RL_E_INVALID);
 }
 
 int rl_async_log_read(rl_async *async, rl_log_record *ret_record)
 {
-    return async ? read_log(&async->base, ret_record) : RL_E_INVALID;
+    return rli_conclude_error(async ? read_log(&async->base, ret_record) : RL_E_INVALID);
 }
 
 int rl_async_log_fd(rl_async *async)
 {
-    return async ? log_fd(&async->base) : RL_E_INVALID;
+    return rli_conclude_error(async ? log_fd(&async->base) : RL_E_INVALID);
 }

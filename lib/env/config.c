@@ -398,7 +398,7 @@ static const char *convert(const struct key *key, bool in_ms, struct rli_slice t
         return key->offset == offsetof(struct rli_config, options.prefix) ? check_prefix(text.from) : NULL;
     case DURATION:
         ret->ms = in_ms ? whole_number(text.from) : -1;
-        if (ret->ms >= 0 || rl_duration_parse(text.from, 0, &ret->ms) == RL_OK)
+        if (ret->ms >= 0 || rli_duration_parse(text.from, 0, &ret->ms) == RL_OK)
             return NULL;
         return in_ms ? "a whole number of milliseconds, or a duration such as 1.5s" : "a duration with a unit, such as 250ms";
     case NUMBER:

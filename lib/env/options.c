@@ -187,7 +187,7 @@ int rli_terms_make(const rl_options *o, uint32_t nodes, struct rli_terms *ret)
     return RL_OK;
 }
 
-static int fault_of_name(const void *name, size_t name_len, bool with_prefix)
+int rli_name_fault(const void *name, size_t name_len, bool with_prefix)
 {
     if (!name || !in_range((int64_t)name_len, 1, RL_MAX_NAME))
         return RL_FAULT_NAME;
@@ -196,7 +196,7 @@ static int fault_of_name(const void *name, size_t name_len, bool with_prefix)
 
 int rli_name_check(const void *name, size_t name_len, bool with_prefix)
 {
-    return fault_of_name(name, name_len, with_prefix) ? RL_E_INVALID : RL_OK;
+    return rli_name_fault(name, name_len, with_prefix) ? RL_E_INVALID : RL_OK;
 }
 
 static int fault_of_ttl(int64_t ttl_ms, const struct rli_terms *terms)
@@ -218,11 +218,6 @@ int rli_ttl_fault(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms)
     if (fault || rli_from_ms(ttl_ms) + delay <= longest)
         return fault;
     return terms->longest ? RL_FAULT_MAX_TTL : RL_FAULT_LOCK_DELAY;
-}
-
-int rli_ttl_check(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms)
-{
-    return rli_ttl_fault(ttl_ms, delay, terms) ? RL_E_INVALID : RL_OK;
 }
 
 enum rli_fence rli_request_fence(const rl_request *request, enum rli_fence by_default)
@@ -268,14 +263,14 @@ static bool enclosing_is_fine(const rl_request *request, bool with_prefix)
     if (!request->owner || request->keep_waiting > 1 || (request->enclosing_count && !request->enclosing))
         return false;
     for (uint32_t i = 0; i < request->enclosing_count; i++)
-        if (fault_of_name(request->enclosing[i].name, request->enclosing[i].name_len, with_prefix))
+        if (rli_name_fault(request->enclosing[i].name, request->enclosing[i].name_len, with_prefix))
             return false;
     return true;
 }
 
 int rli_request_fault(const rl_request *request, const struct rli_terms *terms, bool with_prefix)
 {
-    int fault = fault_of_name(request->name, request->name_len, with_prefix);
+    int fault = rli_name_fault(request->name, request->name_len, with_prefix);
 
     if (fault || (fault = fault_of_ttl(request->ttl_ms, terms)))
         return fault;

@@ -44,9 +44,9 @@ int rli_request_fault(const rl_request *request, const struct rli_terms *terms, 
 
 /* RL_OK, or RL_E_INVALID. */
 int rli_name_check(const void *name, size_t name_len, bool with_prefix);
-int rli_ttl_check(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms);
 
-/* Why rli_ttl_check refuses: an enum rl_fault. */
+/* What is wrong with it: an enum rl_fault. */
+int rli_name_fault(const void *name, size_t name_len, bool with_prefix);
 int rli_ttl_fault(int64_t ttl_ms, rli_span delay, const struct rli_terms *terms);
 
 /* Ends where a printable ASCII text without spaces (or with, if `spaces`) ends, at most at `max`; text[result] is then not 0 if the

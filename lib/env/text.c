@@ -309,7 +309,7 @@ static int64_t take_unit(struct rli_slice *text)
     return 0;
 }
 
-int rl_duration_parse(const char *text, int64_t default_unit_ms, int64_t *ret_ms)
+int rli_duration_parse(const char *text, int64_t default_unit_ms, int64_t *ret_ms)
 {
     int64_t total = 0, previous_unit = INT64_MAX;
 

@@ -51,4 +51,7 @@ struct rli_line {
 
 void rli_line_add(struct rli_line *line, const char *text);
 
+/* As rl_duration_parse, but it leaves rl_last_error alone. */
+int rli_duration_parse(const char *text, int64_t default_unit_ms, int64_t *ret_ms);
+
 #endif

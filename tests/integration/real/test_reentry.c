@@ -74,7 +74,7 @@ static void handles_share_one_lock_and_end_in_any_order(void **state)
         ts_equal(commands(), before);
 
         rl_lock *last = locks[(first + 2) % 3];
-        expect_failure(client, &other, RL_BUSY, "held by another");
+        expect_failure(client, &other, RL_BUSY, "this client holds it, but not for this owner");
         ts_equal(rl_extend(last, 2 * (int64_t)LONG, NULL), RL_OK);
         assert_true(rl_lock_remaining_ms(last) > LONG);
         ts_equal(rl_fenced_set(client, "data", 4, last, "x", 1, NULL), RL_OK);
@@ -381,8 +381,87 @@ static void a_shorter_request_has_no_owner(void **state)
 
     request.size = offsetof(rl_request, owner);
     rl_lock *lock = get(client, &request);
-    expect_failure(client, &request, RL_BUSY, "held by another");
+    expect_failure(client, &request, RL_BUSY, "not re-entrant");
     ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+}
+
+static int64_t pttl(void)
+{
+    return strtoll(ts_command(P1, "PTTL rl:a"), NULL, 10);
+}
+
+static uint64_t renewals(rl_client *client)
+{
+    return stats_of(client).renewals[RL_RESULT_OK];
+}
+
+/* Short extensions in a row must not put the renewal off, either. */
+static void an_inner_extension_leaves_the_renewal_alone(void **state)
+{
+    (void)state;
+    enum { TTL = 4000, SHORT = 200 };
+    rl_client *client = patient(ts_server_url(P1));
+    rl_request request = request_for("a", OWNER);
+
+    request.renew = 1;
+    request.ttl_ms = TTL;
+    rl_lock *outer = get(client, &request), *inner = get(client, &request);
+
+    for (; renewals(client) == 0; ts_sleep_ms(20)) {
+        ts_equal(rl_extend(inner, SHORT, NULL), RL_OK);
+        ts_in_time(rl_lock_remaining_ms(outer) > TTL / 4 && pttl() > TTL / 4, "the lease runs down");
+    }
+    ts_in_time(rl_lock_remaining_ms(outer) > TTL * 3 / 4, "it was renewed for less than its ttl");
+    ts_equal(rl_extend(inner, LONG, NULL), RL_OK);
+    assert_true(pttl() > TTL && rl_lock_remaining_ms(outer) > TTL);
+    ts_equal(rl_release(inner) | rl_release(outer), RL_OK);
+    rl_client_free(client);
+}
+
+/* The servers' copy of the lease is cut, so that the next renewal shows its ttl. */
+static void only_the_oldest_handle_sets_the_ttl_of_renewal(void **state)
+{
+    (void)state;
+    enum { TTL = 3000, LONGER = 4500 };
+    rl_client *client = patient(ts_server_url(P1));
+    rl_request request = request_for("a", OWNER);
+
+    request.renew = 1;
+    request.ttl_ms = TTL;
+    for (int outer_stays = 0; outer_stays < 2; outer_stays++) {
+        rl_lock *outer = get(client, &request), *inner = get(client, &request);
+
+        if (!outer_stays)
+            ts_equal(rl_release(outer), RL_OK);
+        ts_equal(rl_extend(inner, LONGER, NULL), RL_OK);
+        uint64_t before = renewals(client);
+        ts_command(P1, "PEXPIRE rl:a 3000");
+        for (int64_t end = ts_mono_ms() + SOON; renewals(client) == before; ts_sleep_ms(10))
+            ts_in_time(!ts_is_past(end), "no renewal");
+        ts_in_time((pttl() <= TTL) == outer_stays, "renewed with the wrong ttl");
+        ts_equal(rl_release(inner) | (outer_stays ? rl_release(outer) : RL_OK), RL_OK);
+    }
+    rl_client_free(client);
+}
+
+static void a_reentry_that_asked_to_touch_may(void **state)
+{
+    (void)state;
+    rl_client *client = patient(ts_server_url(P1));
+    rl_request request = request_for("a", OWNER);
+
+    request.renew = 1;
+    rl_lock *outer = get(client, &request);
+    request.touch_within_ms = 1000;
+    rl_lock *inner = get(client, &request);
+
+    ts_equal(rl_lock_touch(inner), RL_OK);
+    ts_equal(rl_lock_touch(outer), RL_E_INVALID);
+    ts_command(P1, "DEL rl:a");
+    ts_equal(rl_extend(inner, LONG, NULL), RL_LOST);
+    ts_equal(rl_lock_touch(inner), RL_LOST);
+    ts_equal(rl_release(inner) + rl_release(outer), 2 * RL_LOST);
     rl_client_free(client);
 }
 
@@ -496,6 +575,48 @@ static void a_canceled_reentry_releases_what_was_left_to_it(void **state)
     }
 }
 
+static struct job extension, release;
+
+static void after_its_extension(int status, const rl_report *report, void *data)
+{
+    ts_equal(extension.status, RL_CANCELED);
+    on_released(status, report, data);
+}
+
+static void extend_and_release(int status, rl_lock *lock, const rl_report *report, void *data)
+{
+    (void)report, (void)data;
+    ts_equal(status, RL_OK);
+    extension.status = NOT_YET;
+    ts_equal(rl_async_extend(lock, LONG, on_released, &extension, NULL), RL_OK);
+    ts_equal(rl_async_release(lock, after_its_extension, &release), RL_OK);
+}
+
+static void an_async_release_cancels_its_own_extension_and_no_other(void **state)
+{
+    (void)state;
+    rl_async *async = open_async();
+    rl_request request = request_for("a", OWNER);
+    rl_lock *outer = get_async(async, &request);
+
+    for (int in_callback = 0; in_callback < 2; in_callback++) {
+        release.status = NOT_YET;
+        if (in_callback)
+            ts_equal(rl_async_acquire(async, &request, extend_and_release, NULL, NULL), RL_OK);
+        else
+            extend_and_release(RL_OK, get_async(async, &request), NULL, NULL);
+        ts_equal(await(async, &release), RL_OK);
+    }
+    rl_lock *inner = get_async(async, &request);
+
+    extension.status = NOT_YET;
+    ts_equal(rl_async_extend(outer, LONG, on_released, &extension, NULL), RL_OK);
+    ts_equal(release_async(async, inner), RL_OK);
+    ts_equal(await(async, &extension), RL_OK);
+    ts_equal(release_async(async, outer), RL_OK);
+    rl_async_free(async);
+}
+
 static rl_lock *doomed[3];
 static int events;
 
@@ -546,9 +667,13 @@ int main(void)
         REAL_TEST(release_after_cuts_no_lease_that_was_just_reentered),
         REAL_TEST(many_owners_with_many_handles_outlive_their_client),
         REAL_TEST(a_shorter_request_has_no_owner),
+        REAL_TEST(an_inner_extension_leaves_the_renewal_alone),
+        REAL_TEST(only_the_oldest_handle_sets_the_ttl_of_renewal),
+        REAL_TEST(a_reentry_that_asked_to_touch_may),
         REAL_TEST(async_reentry_answers_by_callback),
+        REAL_TEST(an_async_release_cancels_its_own_extension_and_no_other),
         REAL_TEST(a_canceled_reentry_releases_what_was_left_to_it),
         REAL_TEST(an_event_may_end_the_other_handles),
     };
-    return REAL_RUN("reentry", tests);
+    return REAL_RUN_SPREAD(2, "reentry", tests);
 }

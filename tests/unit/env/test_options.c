@@ -560,7 +560,7 @@ static void ttls_have_a_range(void **state)
         rl_request r = good();
         r.ttl_ms = ttls[i].ttl_ms;
         assert_int_equal(check(&r), ttls[i].rc);
-        assert_int_equal(rli_ttl_check(ttls[i].ttl_ms, 0, &t), ttls[i].rc);
+        assert_int_equal(rli_ttl_fault(ttls[i].ttl_ms, 0, &t) ? RL_E_INVALID : RL_OK, ttls[i].rc);
     }
 }
 
@@ -578,16 +578,16 @@ static void a_ttl_outlasts_drift_and_min_validity(void **state)
                 int64_t left = ttl * (1000000 - drifts[d]) - 2000000; /* ns */
                 t.drift_ppm = drifts[d];
                 t.min_validity = minima[m] * MS;
-                assert_int_equal(rli_ttl_check(ttl, 0, &t), left > minima[m] * MS ? RL_OK : RL_E_INVALID);
+                assert_int_equal(rli_ttl_fault(ttl, 0, &t) ? RL_E_INVALID : RL_OK, left > minima[m] * MS ? RL_OK : RL_E_INVALID);
             }
     t.drift_ppm = 500000;
     t.min_validity = RL_MAX_TTL_MS * MS;
-    assert_int_equal(rli_ttl_check(RL_MAX_TTL_MS, 0, &t), RL_E_INVALID);
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID);
     t.min_validity = RL_MAX_TTL_MS / 2 * MS - 2 * MS - 1;
-    assert_int_equal(rli_ttl_check(RL_MAX_TTL_MS, 0, &t), RL_OK);
-    assert_int_equal(rli_ttl_check(RL_MAX_TTL_MS, MS, &t), RL_E_INVALID); /* the lock-delay counts */
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, &t) ? RL_E_INVALID : RL_OK, RL_OK);
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, MS, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID); /* the lock-delay counts */
     t.min_validity++;
-    assert_int_equal(rli_ttl_check(RL_MAX_TTL_MS, 0, &t), RL_E_INVALID);
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID);
 }
 
 /* What an election asks for becomes the rules of its terms; or it does not fit into the lease (S10.5). */
