@@ -191,7 +191,7 @@ enum rl_finding_code {
     /* Of Sentinel and Cluster URLs, since 0.3: */
     RL_FINDING_UNLISTED_SENTINELS = 26, /* the service has more Sentinels than the URL lists */
     RL_FINDING_FEW_SOURCES = 27,        /* fewer than 3 Sentinels or shards */
-    RL_FINDING_SOURCE_DOWN = 28,        /* a Sentinel, or a primary of the cluster, does not answer the poll */
+    RL_FINDING_SOURCE_DOWN = 28,        /* a Sentinel, or a primary of the cluster, does not answer or has no vote */
     RL_FINDING_SOURCES_DISAGREE = 29,   /* they name different primaries */
     RL_FINDING_SLOTS_MIGRATING = 30,    /* locks in these slots may be refused */
     RL_FINDING_SLOTS_UNSERVED = 31,     /* no majority names a primary for them */
@@ -199,8 +199,12 @@ enum rl_finding_code {
     RL_FINDING_TAGGED_PREFIX = 33,      /* trust is auto, and the prefix's hash tag leaves a cluster one canary. Since 0.4 */
     /* This one is about a single server again: it refuses DELEX or DELIFEQ, so releases use a script. Since 0.4 */
     RL_FINDING_NATIVE_RELEASE_DENIED = 34,
-    RL_FINDING_FAILOVER_TTL = 35, /* the ttls that survive a failover, by the servers' settings. Since 0.4 */
-    RL_FINDING_FULL_COVERAGE = 36 /* one failed shard stops the whole cluster. Since 0.4 */
+    RL_FINDING_FAILOVER_TTL = 35,  /* the ttls that survive a failover, by the servers' settings. Since 0.4 */
+    RL_FINDING_FULL_COVERAGE = 36, /* one failed shard stops the whole cluster. Since 0.4 */
+    /* With ?sentinels=N, a Sentinel refuses INFO or SENTINEL SENTINELS, so it may vote too early after a restart. Since 0.5 */
+    RL_FINDING_SENTINEL_INFO_DENIED = 37,
+    /* The server takes part in replication and has replica-read-only no. Its replicas are not asked for theirs. Since 0.5 */
+    RL_FINDING_WRITABLE_REPLICA = 38
 };
 typedef struct rl_finding {
     size_t size;        /* as in rl_node_result */

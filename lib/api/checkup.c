@@ -122,6 +122,8 @@ static void add_survey(struct rli_voter *voter)
     of[RLI_FACT_SENTINELS] = voter->survey.sentinels;
     of[RLI_FACT_UNSERVED] = voter->survey.unserved;
     of[RLI_FACT_DISAGREE] = voter->survey.disagree;
+    of[RLI_FACT_NONVOTING] = voter->survey.nonvoting;
+    of[RLI_FACT_UNVERIFIED] = voter->survey.unverified;
     if (voter->survey.down_after_ms)
         of[RLI_FACT_DETECTION] = voter->survey.down_after_ms;
 }

@@ -36,6 +36,7 @@ void rli_command_ask(struct rli_command *command, enum rli_question question)
         [RLI_ASK_IDLE_TIMEOUT] = {"CONFIG", "GET", "timeout"},
         [RLI_ASK_KEEPALIVE] = {"CONFIG", "GET", "tcp-keepalive"},
         [RLI_ASK_MIN_REPLICAS] = {"CONFIG", "GET", "min-replicas-to-write"},
+        [RLI_ASK_READ_ONLY] = {"CONFIG", "GET", "replica-read-only"},
         [RLI_ASK_SHARDS] = {"CLUSTER", "INFO"},
         [RLI_ASK_NODE_TIMEOUT] = {"CONFIG", "GET", "cluster-node-timeout"},
         [RLI_ASK_FULL_COVERAGE] = {"CONFIG", "GET", "cluster-require-full-coverage"},

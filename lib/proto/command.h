@@ -44,6 +44,7 @@ enum rli_question {
     RLI_ASK_IDLE_TIMEOUT,
     RLI_ASK_KEEPALIVE,
     RLI_ASK_MIN_REPLICAS,
+    RLI_ASK_READ_ONLY,
     RLI_ASK_TIME,
     RLI_ASK_SHARDS,       /* CLUSTER INFO: only where INFO has shown cluster mode */
     RLI_ASK_NODE_TIMEOUT, /* CONFIG GET, like the next: only with a Cluster URL */

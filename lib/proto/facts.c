@@ -17,6 +17,7 @@ static const struct {
     {RLI_ASK_SERVER, RLI_FACT_UPTIME, "uptime_in_seconds"},
     {RLI_ASK_REPLICATION, RLI_FACT_ROLE, "role"},
     {RLI_ASK_REPLICATION, RLI_FACT_REPLICAS, "connected_slaves"},
+    {RLI_ASK_REPLICATION, RLI_FACT_READ_ONLY, "slave_read_only"},
     {RLI_ASK_MEMORY, RLI_FACT_MAXMEMORY, "maxmemory"},
     {RLI_ASK_MEMORY, RLI_FACT_MEMORY, "used_memory"},
     {RLI_ASK_MEMORY, RLI_FACT_POLICY, "maxmemory_policy"},
@@ -32,6 +33,7 @@ static const struct {
     {RLI_ASK_IDLE_TIMEOUT, RLI_FACT_IDLE_TIMEOUT, "timeout"},
     {RLI_ASK_KEEPALIVE, RLI_FACT_KEEPALIVE, "tcp-keepalive"},
     {RLI_ASK_MIN_REPLICAS, RLI_FACT_MIN_REPLICAS, "min-replicas-to-write"},
+    {RLI_ASK_READ_ONLY, RLI_FACT_READ_ONLY, "replica-read-only"},
     {RLI_ASK_NODE_TIMEOUT, RLI_FACT_DETECTION, "cluster-node-timeout"},
     {RLI_ASK_FULL_COVERAGE, RLI_FACT_FULL_COVERAGE, "cluster-require-full-coverage"},
 };

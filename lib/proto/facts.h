@@ -27,6 +27,7 @@ enum rli_fact {
     RLI_FACT_IDLE_TIMEOUT, /* seconds */
     RLI_FACT_KEEPALIVE,
     RLI_FACT_MIN_REPLICAS,
+    RLI_FACT_READ_ONLY, /* replica-read-only, or a replica's slave_read_only */
     RLI_FACT_DETECTION, /* cluster-node-timeout, or the Sentinels' longest down-after-milliseconds */
     RLI_FACT_FULL_COVERAGE,
     /* what came of it */
@@ -59,6 +60,8 @@ enum rli_fact {
     RLI_FACT_SENTINELS,
     RLI_FACT_UNSERVED,
     RLI_FACT_DISAGREE,
+    RLI_FACT_NONVOTING,
+    RLI_FACT_UNVERIFIED,
     RLI_FACTS
 };
 

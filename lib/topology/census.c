@@ -74,19 +74,13 @@ bool rli_census_admit(const struct rli_source *first, struct rli_source *source,
 }
 
 /* A new Sentinel starts with the primary of its configuration file. With one that is cut off, it could form a majority for a former
- * primary. So it votes only once it has heard from all others, unless no answer shows that there are more than it knows. */
+ * primary. So it votes only once it has heard from all others. */
 uint32_t rli_census_votes(const struct rli_source *first, uint64_t poll, uint32_t sentinels, const struct rli_slot_map **ret)
 {
-    uint32_t ids = 0, most_known = 0, votes = 0;
+    uint32_t ids = rli_census_take(first, poll, RLI_NEVER).ids, votes = 0;
 
-    for (const struct rli_source *source = first; source; source = source->next) {
-        if (!counts(first, source, poll))
-            continue;
-        ids++;
-        most_known = (uint32_t)rli_max(most_known, source->parser.other_sentinels);
-    }
     for (const struct rli_source *source = first; source && ids <= sentinels; source = source->next)
-        if (counts(first, source, poll) && source->parser.other_sentinels >= rli_min(most_known, sentinels - 1))
+        if (counts(first, source, poll) && rli_sentinel_has_heard(source->queries, sentinels))
             ret[votes++] = &source->answer;
     return votes;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sentinel_queries.h - what a Sentinel is asked besides SENTINEL MASTER: its id and the other Sentinels (T14), and the address of a
- * replica that it has just promoted (T15). Private to topology/.
+/* sentinel_queries.h - what a Sentinel is asked besides SENTINEL MASTER: its id, its uptime and the other Sentinels (T14), and the
+ * address of a replica that it has just promoted (T15). Private to topology/.
  *
  * The queries go ahead of SENTINEL MASTER in the same write, so their replies come first and from the same server. They have an
  * owner, because only such requests get a parser. The node's sink must ignore their loss. */
@@ -10,7 +10,7 @@
 #include "conn/node.h"
 #include "proto/map_parser.h"
 
-enum rli_sentinel_query { RLI_QUERY_ID, RLI_QUERY_SENTINELS, RLI_QUERY_ADDRESS, RLI_SENTINEL_QUERIES };
+enum rli_sentinel_query { RLI_QUERY_ID, RLI_QUERY_UPTIME, RLI_QUERY_SENTINELS, RLI_QUERY_ADDRESS, RLI_SENTINEL_QUERIES };
 
 struct rli_sentinel_queries {
     struct rli_request requests[RLI_SENTINEL_QUERIES];
@@ -19,8 +19,11 @@ struct rli_sentinel_queries {
 
     char id[RLI_NODE_ID + 1]; /* This is the id of the Sentinel on this connection, or "". */
     struct rli_sentinel_list others;
+    int64_t uptime_ms;     /* This is from the INFO ahead of `others`, or 0. */
+    uint32_t heard;        /* So many of `others` have sent a hello message since the Sentinel started. */
+    bool unverified;       /* INFO or SENTINEL SENTINELS is withheld, so `heard` is not known. */
     bool listed;           /* The last write has asked for `others`. */
-    bool list_is_outdated; /* The number of other Sentinels has changed since. */
+    bool list_is_outdated; /* The number of other Sentinels has changed since, or it has not heard from all. */
     uint32_t other_count;  /* The last answer has given this number. */
     bool asked_address;    /* The last write has asked for `promoted`. */
     bool promoting;        /* The last answer was that of a failover's leader. */
@@ -40,5 +43,8 @@ enum rli_sentinel_answer {
 
 /* Completes a valid answer to that SENTINEL MASTER with the replies to the queries. */
 enum rli_sentinel_answer rli_sentinel_complete(struct rli_sentinel_queries *queries, const struct rli_url *url);
+
+/* Has the Sentinel heard from all others? `sentinels` is their number, and includes it. Call this after a complete answer. */
+bool rli_sentinel_has_heard(const struct rli_sentinel_queries *queries, uint32_t sentinels);
 
 #endif

@@ -554,9 +554,12 @@ bool rli_sources_survey(struct rli_sources *sources, rli_instant since, struct r
             continue;
         ret->sentinels = (uint32_t)rli_max(ret->sentinels, source->parser.other_sentinels + 1);
         ret->down_after_ms = rli_max(ret->down_after_ms, source->parser.down_after_ms);
+        ret->unverified |= source->queries && source->queries->unverified;
     }
-    if (to_discover(sources)) /* They also know those that have been replaced. */
+    if (to_discover(sources)) { /* They also know those that have been replaced. */
         ret->sentinels = rli_census_take(sources->first, sources->poll, sources->started).ids;
+        ret->nonvoting = ret->sentinels <= to_discover(sources) ? ret->sentinels - counted.voters : 0;
+    }
     return !sources->running && !awaits_answer(sources);
 }
 

@@ -418,26 +418,30 @@ static FILE *create_file(const ts_member *member, const char *name)
     return file;
 }
 
-/* With `primary`, the Sentinel has to find the other members by itself. */
-static void write_sentinel_config(const ts_deployment *d, const ts_member *self, const ts_member *primary)
+/* Unless it is `seeded`, the Sentinel has to find the other members by itself. */
+static void write_sentinel_config(const ts_deployment *d, const ts_member *self, const ts_member *primary, bool seeded,
+                                  const char *more)
 {
     const ts_deployment_options *options = &d->options;
     FILE *file = create_file(self, "sentinel.conf");
     fprintf(file, "sentinel myid %s\nsentinel announce-ip 127.0.0.1\nsentinel announce-port %d\n", self->id, self->port);
-    fprintf(file, "sentinel monitor " TS_SERVICE " 127.0.0.1 %d %d\n", (primary != NULL ? primary : d->members)->port,
-            options->sentinels / 2 + 1);
+    fprintf(file, "sentinel monitor " TS_SERVICE " 127.0.0.1 %d %d\n", primary->port, options->sentinels / 2 + 1);
     fprintf(file, "sentinel down-after-milliseconds " TS_SERVICE " %lld\n", (long long)options->detection_ms);
     fprintf(file, "sentinel failover-timeout " TS_SERVICE " 4000\n");
     if (options->password != NULL) {
         fprintf(file, "sentinel auth-pass " TS_SERVICE " %s\n", options->password);
     }
-    for (const ts_member *other = d->members + 1; primary == NULL && other < d->members + d->count; other++) {
+    for (const ts_member *other = d->members; seeded && other < d->members + d->count; other++) {
+        if (other == primary || other == self || was_removed(other)) {
+            continue;
+        }
         if (!other->sentinel) {
             fprintf(file, "sentinel known-replica " TS_SERVICE " 127.0.0.1 %d\n", other->port);
-        } else if (other != self) {
+        } else {
             fprintf(file, "sentinel known-sentinel " TS_SERVICE " 127.0.0.1 %d %s\n", other->port, other->id);
         }
     }
+    fputs(more, file);
     fclose(file);
 }
 
@@ -548,10 +552,13 @@ ts_deployment *ts_sentinel_start(const ts_deployment_options *options)
     attach_replicas(d, d->members[0].server);
     ts_await_replicas(d, d->members[0].server);
     for (int i = data_servers; i < d->count; i++) {
-        write_sentinel_config(d, &d->members[i], NULL);
+        write_sentinel_config(d, &d->members[i], d->members, true, "");
     }
     launch_members(d, data_servers, d->count);
     ts_deployment_recover(d);
+    if (options->discovered) {
+        ts_await_sentinels(d);
+    }
     return d;
 }
 
@@ -738,7 +745,7 @@ ts_server *ts_add_sentinel(ts_deployment *d, ts_server *primary)
 {
     ts_member *added = add_member(d, true);
     ts_cleanup_remove(added->server);
-    write_sentinel_config(d, added, ts_member_of(d, primary));
+    write_sentinel_config(d, added, ts_member_of(d, primary), false, "");
     launch_members(d, d->count - 1, d->count);
     return added->server;
 }
@@ -752,12 +759,28 @@ ts_server *ts_replace_sentinel(ts_deployment *d, int i, ts_server *primary)
     return ts_add_sentinel(d, primary);
 }
 
-static bool knows(const ts_deployment *d, ts_server *sentinel, const ts_server *other)
+void ts_recreate_sentinel(ts_deployment *d, int i, ts_server *primary, const char *more)
 {
+    const ts_member *member = &d->members[d->sentinel_members[i]];
+    ts_server_kill(member->server);
+    write_sentinel_config(d, member, ts_member_of(d, primary), true, more);
+    ts_server_restart(member->server);
+}
+
+bool ts_has_heard(const ts_deployment *d, ts_server *sentinel, const ts_server *other)
+{
+    static const char uptime[] = "uptime_in_seconds:";
+    const char *seconds = strstr(ts_reply(sentinel, "INFO server")->str, uptime);
+    ts_check(seconds != NULL, "INFO shows no uptime");
+    long long most_ms = 1000 * strtoll(seconds + strlen(uptime), NULL, 10) - 2200; /* The uptime has whole seconds. */
     const redisReply *others = ts_reply(sentinel, "SENTINEL SENTINELS " TS_SERVICE);
     for (size_t i = 0; i < others->elements; i++) {
-        if (strcmp(others->element[i]->element[1]->str, ts_member_of(d, other)->id) == 0) { /* Its name is its id. */
-            return true;
+        const redisReply *fields = others->element[i];
+        bool is_other = strcmp(fields->element[1]->str, ts_member_of(d, other)->id) == 0; /* Its name is its id. */
+        for (size_t j = 0; is_other && j + 1 < fields->elements; j += 2) {
+            if (strcmp(fields->element[j]->str, "last-hello-message") == 0) {
+                return strtoll(fields->element[j + 1]->str, NULL, 10) < most_ms;
+            }
         }
     }
     return false;
@@ -767,7 +790,14 @@ void ts_await_sentinel(ts_deployment *d, ts_server *sentinel)
 {
     for (int i = 0; i < d->options.sentinels; i++) {
         ts_server *other = ts_sentinel_at(d, i);
-        AWAIT(other == sentinel || (knows(d, sentinel, other) && knows(d, other, sentinel)), "the Sentinels to meet");
+        AWAIT(other == sentinel || (ts_has_heard(d, sentinel, other) && ts_has_heard(d, other, sentinel)), "the Sentinels to meet");
+    }
+}
+
+void ts_await_sentinels(ts_deployment *d)
+{
+    for (int i = 0; i < d->options.sentinels; i++) {
+        ts_await_sentinel(d, ts_sentinel_at(d, i));
     }
 }
 

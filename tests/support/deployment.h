@@ -95,8 +95,14 @@ ts_server *ts_failover(ts_deployment *d, ts_server *primary);
 ts_server *ts_add_sentinel(ts_deployment *d, ts_server *primary);
 /* Kills the i-th Sentinel for good, and adds another in its place. */
 ts_server *ts_replace_sentinel(ts_deployment *d, int i, ts_server *primary);
+/* Kills the i-th Sentinel and starts it with a new file, as Helm charts do. It keeps its id and address, monitors `primary` in
+ * epoch 0, and has the others in known-sentinel lines. `more` is appended to the file. */
+void ts_recreate_sentinel(ts_deployment *d, int i, ts_server *primary, const char *more);
+/* Has this Sentinel had a hello message from the other, so long after its start that any client can tell (T14)? */
+bool ts_has_heard(const ts_deployment *d, ts_server *sentinel, const ts_server *other);
 /* Waits until this Sentinel has heard from all others, and they have heard from it. */
 void ts_await_sentinel(ts_deployment *d, ts_server *sentinel);
+void ts_await_sentinels(ts_deployment *d); /* the same for all; a `discovered` deployment starts with this, which takes 4 s */
 
 /* ---- Partitions, if routed ------------------------------------------------------------------------------------------------- */
 

@@ -82,6 +82,7 @@ static void each_sentinel_has_one_vote(bool cluster)
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     char url[URL];
     int port = port_of_sentinel(d, 0);
+    ts_await_sentinels(d);
     vouch_for(d->url, NULL);
     RESOLVE_TO(port);
     snprintf(url, sizeof url, "redis+sentinel://" SEED_NAME ",127.0.0.1:%d/" TS_SERVICE "?sentinels=3", port);
@@ -139,10 +140,11 @@ static void the_search_ends(bool cluster)
     if (!has_users(d)) {
         return;
     }
+    ts_await_sentinels(d);
     vouch_for(d->url, NULL);
     RESOLVE_TO(d->members[1].own_port, d->members[2].own_port, d->members[3].own_port);
     for (int i = 0; i < 3; i++) {
-        allow_only(d, i, "+sentinel");
+        allow_only(d, i, "+sentinel +info");
     }
     rl_client *client = strict_client(url_by_name("?sentinels=3&sentinel_username=poll&sentinel_password=pw"), SOON);
     for (int i = 0; i < 3; i++) {
@@ -174,6 +176,7 @@ static void too_many_grant_nothing(bool cluster)
         rl_client_free(client);
     }
     rl_report_free(report);
+    ts_await_sentinels(d);
     expect_first_try(url_by_name("?sentinels=4"));
     ts_server_kill(ts_sentinel_at(d, 3));
     expect_first_try(url_by_name("?sentinels=3"));
@@ -222,10 +225,101 @@ static void a_replacement_does_not_revive_the_old_primary(bool cluster)
     ts_server *added = ts_replace_sentinel(d, 1, old);
     WAIT_UNTIL(ts_reply(ts_sentinel_at(d, 0), "SENTINEL SENTINELS " TS_SERVICE)->elements == 3);
     expect_refusal(d->url, RL_E_NO_QUORUM, "2 of 3 Sentinels answered, but 1 cannot vote");
+    ts_command(ts_sentinel_at(d, 0), "SENTINEL RESET " TS_SERVICE);
+    WAIT_UNTIL(ts_has_heard(d, added, ts_sentinel_at(d, 0)) && ts_has_heard(d, ts_sentinel_at(d, 0), added));
+    expect_refusal(d->url, RL_E_NO_QUORUM, "2 of 3 Sentinels answered, but 2 cannot vote");
     ts_heal(d);
-    ts_await_sentinel(d, added);
+    ts_await_sentinels(d);
     ts_server_kill(ts_sentinel_at(d, 2));
     expect_first_try(d->url);
+}
+
+/* Returns whether a check makes a finding with this code and these words. */
+static bool finds(const char *url, int code, const char *words)
+{
+    rl_client *client = strict_client(url, TIMEOUT_MS);
+    rl_report *report = new_report();
+    rl_finding finding = {.size = sizeof finding};
+    bool found = false;
+    printf("check: %s\n", rl_strstatus(rl_client_check(client, report)));
+    for (size_t i = 0; rl_report_finding(report, i, &finding) == RL_OK; i++) {
+        found |= finding.code == code && strstr(finding.text, words) != NULL;
+    }
+    rl_report_free(report);
+    rl_client_free(client);
+    return found;
+}
+
+/* Its new file lists all three. So it hears from the one on its side and from itself, and knows of the third. */
+static void peers_from_the_file_give_no_vote(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.routed = true, .discovered = true});
+    ts_server *stale = ts_sentinel_at(d, 0), *again = ts_sentinel_at(d, 1);
+    char line[URL];
+    vouch_for(d->url, NULL);
+    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    cycle(client, "x", LONG);
+    ts_cut(d, ts_host(d, ts_sentinel_at(d, 2)), ~ts_host(d, ts_sentinel_at(d, 2)));
+    snprintf(line, sizeof line, "sentinel known-sentinel " TS_SERVICE " 127.0.0.1 %d %s\n", port_of_sentinel(d, 1),
+             ts_member_of(d, again)->id);
+    ts_recreate_sentinel(d, 1, first_primary(d), line);
+    WAIT_UNTIL(ts_has_heard(d, again, stale) && ts_has_heard(d, again, again));
+    must_be_refused(client, "x", LONG, 0);
+    expect_refusal(d->url, RL_E_NO_QUORUM, "2 of 3 Sentinels answered, but 1 cannot vote");
+    WAIT_UNTIL(finds(d->url, RL_FINDING_SOURCE_DOWN, "1 of 3 Sentinels cannot vote"));
+    ts_heal(d);
+    ts_await_sentinel(d, again);
+    ts_server_kill(stale);
+    cycle(client, "x", LONG);
+    rl_client_free(client);
+}
+
+/* The Sentinel drops its epoch on a connection that has already shown it to have heard from all others. */
+static void monitoring_anew_takes_the_vote(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true});
+    vouch_for(d->url, NULL);
+    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    WAIT_UNTIL(rl_client_check(client, NULL) == RL_OK);
+    ts_server_kill(ts_sentinel_at(d, 2));
+    ts_command(ts_sentinel_at(d, 1), "SENTINEL REMOVE " TS_SERVICE);
+    ts_command(ts_sentinel_at(d, 1), "SENTINEL MONITOR " TS_SERVICE " 127.0.0.1 %d 2", d->members[0].port);
+    ts_sleep_ms(1000); /* until the last poll is too old */
+    must_be_refused(client, "x", LONG, 0);
+    rl_client_free(client);
+}
+
+static void a_user_without_info_locks_and_is_warned(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    const char *url = url_by_name("?sentinels=3&sentinel_username=poll&sentinel_password=pw");
+    if (!has_users(d)) {
+        return;
+    }
+    vouch_for(d->url, NULL);
+    RESOLVE_TO(port_of_sentinel(d, 0));
+    for (int i = 0; i < 3; i++) {
+        allow_only(d, i, "+sentinel");
+    }
+    expect_first_try(url);
+    WAIT_UNTIL(finds(url, RL_FINDING_SENTINEL_INFO_DENIED, "INFO"));
+    for (int i = 0; i < 3; i++) {
+        allow_only(d, i, "+sentinel +info");
+    }
+    ts_check(!finds(url, RL_FINDING_SENTINEL_INFO_DENIED, ""), "INFO is allowed");
+}
+
+static void writable_replicas_are_found(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1});
+    const ts_member *replica = &d->members[1];
+    vouch_for(d->url, NULL);
+    ts_check(!finds(d->url, RL_FINDING_WRITABLE_REPLICA, ""), "replicas are read-only by default");
+    ts_command(first_primary(d), "CONFIG SET replica-read-only no");
+    WAIT_UNTIL(finds(d->url, RL_FINDING_WRITABLE_REPLICA, "replica-read-only"));
+    ts_command(replica->server, "CONFIG SET replica-read-only no");
+    ts_command(replica->server, "ACL SETUSER default -config");
+    WAIT_UNTIL(finds(replica->url, RL_FINDING_WRITABLE_REPLICA, "replica-read-only"));
 }
 
 /* A Sentinel of another deployment has got the address of one that is gone. */
@@ -264,6 +358,7 @@ static void unlisted_ones_are_logged(bool cluster)
     vouch_for(d->url, NULL);
     RESOLVE_TO(port_of_sentinel(d, 0), port_of_sentinel(d, 1), port_of_sentinel(d, 2));
     ts_equal(notices_of(d->url, text), 0);
+    ts_await_sentinels(d);
     ts_equal(notices_of(url_by_name("?sentinels=3"), text), 0);
     ts_server_kill(ts_sentinel_at(d, 1));
     ts_server_kill(ts_sentinel_at(d, 2));
@@ -325,6 +420,10 @@ const struct topology_case sentinel_cases[] = {
     CASE(an_added_one_is_noticed, SENTINEL),
     CASE(all_are_replaced_under_a_renewed_lock, SENTINEL),
     CASE(a_replacement_does_not_revive_the_old_primary, SENTINEL),
+    CASE(peers_from_the_file_give_no_vote, SENTINEL),
+    CASE(monitoring_anew_takes_the_vote, SENTINEL),
+    CASE(a_user_without_info_locks_and_is_warned, SENTINEL | QUICK),
+    CASE(writable_replicas_are_found, SENTINEL | QUICK),
     CASE(a_stranger_at_an_announced_address_has_no_vote, SENTINEL | QUICK),
     CASE(unlisted_ones_are_logged, SENTINEL | QUICK),
     CASE(the_leader_of_a_failover_votes, SENTINEL),

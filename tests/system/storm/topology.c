@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 enum counter { PARTITIONS, CRASHES, RESTARTS, PAUSES, PLANNED, NEW_PRIMARIES, MOVES, SHARDS, REPLACEMENTS };
+enum replacement { NEW, NEW_AND_RESET, RECREATED, REPLACEMENT_KINDS };
 enum { MOVING_SLOTS = STORM_NAMES + 4 };
 
 static int draw(struct topology_storm *storm, int bound)
@@ -136,28 +137,45 @@ static void use_seeds(struct topology_storm *storm)
     snprintf(storm->d->url, sizeof storm->d->url,
              "redis+sentinel://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/" TS_SERVICE "?sentinels=3", ports[0], ports[1], ports[2]);
     balance_seeds(storm);
+    ts_await_sentinels(storm->d);
 }
 
 /* Two times in three the primary is cut off with one Sentinel, the others fail over, and the replacement starts beside the old
- * primary. It has met all others before the storm goes on, as the conditions demand. */
+ * primary. It is a new Sentinel, or the same with a new file that lists the others. The two on that side may then be reset. The
+ * replacement has met all others before the storm goes on, as the conditions demand. */
 static void replace_sentinel(struct topology_storm *storm)
 {
     ts_deployment *d = storm->d;
-    int victim = draw(storm, 3);
-    ts_server *primary = ts_primary_at(d, 0);
+    int victim = draw(storm, 3), kind = draw(storm, REPLACEMENT_KINDS);
+    ts_server *primary = ts_primary_at(d, 0), *stale = ts_sentinel_at(d, (victim + 1) % 3), *added = ts_sentinel_at(d, victim);
+    ts_hosts side = 0;
     if (draw(storm, 3) != 0) {
         ts_hosts next_member = ts_host(d, d->members[d->count - 1].server) << 1;
-        ts_hosts side = ts_host(d, primary) | ts_host(d, ts_sentinel_at(d, (victim + 1) % 3)) | next_member | TS_FAR_CLIENTS;
+        side = ts_host(d, primary) | ts_host(d, stale) | next_member | TS_FAR_CLIENTS;
         ts_cut(d, side, ~side);
         ts_command(ts_sentinel_at(d, (victim + 2) % 3), "SENTINEL FAILOVER " TS_SERVICE);
         pass(storm, 3000, 9000);
         storm->done[PARTITIONS]++;
     }
-    ts_server *added = ts_replace_sentinel(d, victim, primary);
+    if (kind == RECREATED) {
+        ts_server_kill(added);
+        if (side != 0) { /* It changes sides. No link between the sides opens meanwhile. */
+            ts_hosts host = ts_host(d, added);
+            ts_cut(d, host, ~(side | host));
+            ts_router_unblock(d->router, host, side);
+            ts_router_unblock(d->router, side, host);
+        }
+        ts_recreate_sentinel(d, victim, primary, "");
+    } else {
+        added = ts_replace_sentinel(d, victim, primary);
+    }
+    if (kind == NEW_AND_RESET) {
+        ts_command(stale, "SENTINEL RESET " TS_SERVICE);
+    }
     balance_seeds(storm);
-    pass(storm, 2000, 6000);
+    pass(storm, 4000, 8000);
     ts_heal(d);
-    ts_await_sentinel(d, added);
+    ts_await_sentinels(d);
     ts_deployment_recover(d);
     for (int i = draw(storm, 2) != 0 ? 0 : 3; i < 3; i++) { /* Otherwise they go on listing those that are gone. */
         ts_command(ts_sentinel_at(d, i), "SENTINEL RESET " TS_SERVICE);

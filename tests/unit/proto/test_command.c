@@ -409,6 +409,7 @@ static void what_a_server_is_asked_about_itself(void **state)
         {"CONFIG", "GET", "timeout"},
         {"CONFIG", "GET", "tcp-keepalive"},
         {"CONFIG", "GET", "min-replicas-to-write"},
+        {"CONFIG", "GET", "replica-read-only"},
         {"TIME"},
         {"CLUSTER", "INFO"},
     };
