@@ -712,6 +712,8 @@ static void count_grants(rl_lock *lock, int64_t ttl)
     for (int i = 0; i < 3; i++)
         await_calls(p.at[i], "set", 1);
     ts_equal(rl_extend(lock, ttl, NULL), RL_OK);
+    for (int i = 0; i < 3; i++) /* A server that lost the key before it came to this extension would rightly get a top-up. */
+        await_calls(p.at[i], "evalsha", 1);
 }
 
 /* S5.3: a node that forgot gets the key again: same token, the extension's ttl, once. */
