@@ -15,7 +15,13 @@ struct way {
 
 static void way_start(const struct way *way, struct loop *loop)
 {
-    loop_start(loop, way->nodes == 1 ? ts_server_url(P1) : p.urls, SOON);
+    rl_options options = options_with(SOON, 300);
+
+    /* A step may have to wait for a waiter's timer. Which one that is depends on whether the queue is on a server with the holder's key. */
+    options.check_ms = 20;
+    options.retry_max_ms = 10;
+    base_start(loop);
+    loop->async = async_with(loop, way->nodes == 1 ? ts_server_url(P1) : p.urls, &options);
     if (way->warm && way->nodes == 3)
         warm_async(loop);
     else if (way->warm)
