@@ -2,8 +2,9 @@
 /* overload.c - more requests than the servers can answer in time: bursts against the same requests paced, many clients that start
  * together, and a steady excess of try-locks. Every client has the default options and holds a renewed lock meanwhile.
  *
- * A slowed server is stopped for nine of every ten milliseconds. */
+ * A slowed server is stopped for nine of every ten milliseconds. A distant one is idle, behind a relay. */
 #include "bench.h"
+#include "relay.h"
 
 #include "../tests/support/deployment.h"
 
@@ -18,7 +19,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-enum { MS = 1000000, CLIENTS = 1000, HOLDERS = 1000, LIMIT_S = 90 };
+enum { MS = 1000000, CLIENTS = 1000, HOLDERS = 1000, LIMIT_S = 90, DISTANT_MS = 80 };
 
 struct target {
     struct bench *bench;
@@ -312,6 +313,51 @@ static void on_plain_servers(struct bench *bench, int count)
     nodes_close(&nodes);
 }
 
+/* Try-locks on free names, all at once, from a client whose window has been forgotten. */
+static void try_at_once(struct target *t, const char *what, rl_request request, long count)
+{
+    struct run run = {.target = t, .request = request};
+
+    run.request.wait_ms = 0;
+    run_for(t, 1100);
+    while (run.started < count) {
+        ask(&run, t->async);
+    }
+    await_results(&run);
+    report_goal(&t->bench->report, "P31", AT_MOST, 0, 0, (double)run.failed, "%s: of %ld %s at once, not granted", t->label, count,
+                what);
+    while (run.released < run.served) {
+        event_base_loop(t->base, EVLOOP_ONCE);
+    }
+}
+
+static void on_a_distant_server(struct bench *bench)
+{
+    struct nodes nodes;
+    struct relay relay;
+    struct target t = {.bench = bench, .urls = relay.urls};
+    rl_request readers = waiting_request();
+
+    if (!wanted(bench, 1) || !nodes_open(&nodes, 1, OVER_TCP, NULL)) {
+        return;
+    }
+    relay_start(&relay, nodes.at, 1, DISTANT_MS * 1000L);
+    snprintf(t.label, sizeof t.label, "1 server, %d ms away", DISTANT_MS);
+    t.base = event_base_new();
+    t.async = new_client(&t);
+    take_renewed_lock(&t);
+    readers.shared = 1;
+    try_at_once(&t, "readers' try-locks", readers, 250);
+    try_at_once(&t, "try-locks", waiting_request(), 3000);
+    report_figure(&bench->report, "overload", t.label, "100000 locks, at once", serve(&t, waiting_request(), 100000, 100000), "s");
+    report_goal(&bench->report, "P31", AT_MOST, 0, 0, rl_lock_remaining_ms(t.renewed) <= 0, "%s: renewed locks lost", t.label);
+    rl_lock_free(t.renewed);
+    rl_async_free(t.async);
+    event_base_free(t.base);
+    relay_stop(&relay);
+    nodes_close(&nodes);
+}
+
 static void on_a_cluster(struct bench *bench)
 {
     ts_deployment *d = ts_cluster_start(&(ts_deployment_options){0});
@@ -337,6 +383,7 @@ void scenario_overload(struct bench *bench)
         (void)setrlimit(RLIMIT_NOFILE, &files);
     }
     unpin();
+    on_a_distant_server(bench);
     on_plain_servers(bench, 1);
     on_plain_servers(bench, 3);
     if (wanted(bench, 3)) {

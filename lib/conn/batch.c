@@ -5,7 +5,6 @@
  * end of the output, of which nothing has been sent. Thus no request waits for another, and none changes its place (S3.2). */
 #include "conn/batch.h"
 
-#include "proto/answer.h"
 #include "proto/hash_slot.h"
 
 enum { FIRST_KEY = 3 }; /* A call begins with EVALSHA, the digest and the number of keys. */
@@ -60,6 +59,14 @@ static void combine(const char *bytes, const struct shape *shape, uint32_t count
     ret->argc = (int)(FIRST_KEY + (shape->keys + shape->args) * count);
 }
 
+/* May the batch's bytes still be rewritten? */
+static bool is_unsent_tail(const struct rli_node *node)
+{
+    const struct rli_batch *batch = &node->conn.batch;
+
+    return node->state == RLI_NODE_READY && batch->end == node->conn.written && batch->start >= node->conn.gone;
+}
+
 void rli_batch_merge(struct rli_node *node)
 {
     const struct rli_batch *batch = &node->conn.batch;
@@ -68,7 +75,7 @@ void rli_batch_merge(struct rli_node *node)
     struct rli_out *out = &node->out;
     struct rli_command command;
 
-    if (node->state != RLI_NODE_READY || batch->end != node->conn.written || batch->start < node->conn.gone)
+    if (batch->is_native || !is_unsent_tail(node))
         return;
     if (!rli_out_reserve(out, size)) /* The merged call is shorter, and is formatted behind the others. */
         return;
@@ -91,13 +98,15 @@ void rli_batch_prepare(struct rli_node *node, struct rli_request *request)
     struct rli_batch *batch = &node->conn.batch;
 
     request->batch_size = 0;
-    if (request->alone || request->native || request->whole_script || !rli_node_is_direct(node) || node->conn.refuses_batches)
+    if (request->alone || request->whole_script || !rli_node_is_direct(node) || node->conn.refuses_batches ||
+        (request->native && node->conn.greeting.cluster))
         request->batch = RLI_BATCH_NONE;
-    if (batch->count && request->batch == batch->kind && batch->end == node->conn.written &&
-        batch->count < shapes[batch->kind].most_requests)
+    if (batch->count && request->batch == batch->kind && request->native == batch->is_native &&
+        batch->count < shapes[batch->kind].most_requests && is_unsent_tail(node))
         return;
     rli_batch_end(node);
-    *batch = (struct rli_batch){.kind = request->batch, .first = request, .start = node->conn.written};
+    *batch =
+        (struct rli_batch){.kind = request->batch, .first = request, .start = node->conn.written, .is_native = request->native};
 }
 
 void rli_batch_add(struct rli_node *node, const struct rli_request *request)
@@ -106,14 +115,12 @@ void rli_batch_add(struct rli_node *node, const struct rli_request *request)
     node->conn.batch.end = node->conn.written;
 }
 
-void rli_batch_split(struct rli_node *node, enum rli_batch_kind kind, uint32_t count, const struct rli_reply *reply,
-                     struct rli_reply *ret)
+void rli_batch_split(enum rli_batch_kind kind, uint32_t count, const struct rli_reply *reply, struct rli_reply *ret)
 {
     static const char refused[] = "ERR the server refused a batch of requests";
     bool fits = reply->type == RLI_ARRAY && reply->elements == count && reply->ints == count;
     bool grants = kind == RLI_BATCH_GRANT;
 
-    node->conn.refuses_batches |= reply->type == RLI_ERROR && rli_is_cross_slot(reply);
     for (uint32_t i = 0; i < count; i++) {
         int64_t value = fits ? reply->values[i] : -1;
         if (!fits && reply->type != RLI_ERROR) /* An empty array answers no request, so each outcome is unknown. */

@@ -22,7 +22,6 @@ void rli_batch_add(struct rli_node *node, const struct rli_request *request);
 
 /* Takes the reply to a merged call of `count` requests apart. `ret` gets a reply for each request, whose type is RLI_ERROR if the
  * request was not executed or needs a detailed reply: it is then to be sent again by itself. */
-void rli_batch_split(struct rli_node *node, enum rli_batch_kind kind, uint32_t count, const struct rli_reply *reply,
-                     struct rli_reply *ret);
+void rli_batch_split(enum rli_batch_kind kind, uint32_t count, const struct rli_reply *reply, struct rli_reply *ret);
 
 #endif

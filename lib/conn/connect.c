@@ -589,6 +589,7 @@ static void died(struct rli_node *node, int sys_errno, rli_instant now)
 
     rli_node_note_failure(node, RL_NODE_UNREACHABLE, sys_errno, NULL);
     rli_node_tell(node, false, now);
+    rli_node_note_broken(node);
     remember_peer(node);
     count_useless(node, false, now);
     disconnect(node);

@@ -7,6 +7,8 @@
 
 #include "proto/answer.h"
 
+_Static_assert(RLI_MAX_KEYS <= 64, "conn.deleted has a bit for each request of a batch");
+
 enum { KEY = 3, QUEUE, TOKEN, WORDS }; /* These are the positions in a call of release.lua with a queue. */
 
 static void build(const struct rli_node *node, const char *key, size_t key_len, const char *value, size_t value_len,
@@ -56,36 +58,77 @@ bool rli_native_choose(struct rli_node *node, const char *bytes, struct rli_comm
     return node->conn.native == RLI_NATIVE_ALLOWED && script->argc == WORDS;
 }
 
-bool rli_native_write(struct rli_node *node, struct rli_request *request, const struct rli_command *script)
-{
-    enum { FRAMING = 128 };
-    struct rli_command command;
+enum { FRAMING = 80 }; /* more than a command's name and the lengths of its arguments take */
 
-    if (!rli_out_reserve(&node->out, FRAMING + script->length[KEY] + script->length[TOKEN] + script->length[QUEUE]))
-        return false;
-    build(node, script->argv[KEY], script->length[KEY], script->argv[TOKEN], script->length[TOKEN], &command);
-    (void)rli_node_write(node, &command);
-    request->end = node->conn.written;
-    rli_command_words(&command, "EXISTS");
-    rli_arg(&command, script->argv[QUEUE], script->length[QUEUE]);
-    return rli_node_write(node, &command);
+/* Writes the beginning of an EXISTS of `count` keys. */
+static size_t format_exists(char *to, uint32_t count)
+{
+    static const char name[] = "$6\r\nEXISTS\r\n";
+    size_t size = rli_format_length(to, '*', count + 1);
+
+    memcpy(to + size, name, sizeof name - 1);
+    return size + sizeof name - 1;
 }
 
-bool rli_native_takes_first_reply(struct rli_node *node, const struct rli_reply *reply)
+/* The new command goes in front of the batch's EXISTS, so that the output is valid at all times. */
+bool rli_native_write(struct rli_node *node, struct rli_request *request, const struct rli_command *script)
+{
+    struct rli_batch *batch = &node->conn.batch;
+    struct rli_out *out = &node->out;
+    size_t room = FRAMING + script->length[KEY] + script->length[TOKEN] + FRAMING;
+    size_t queue_len = script->length[QUEUE];
+    struct rli_command command;
+    char head[FRAMING];
+
+    if (!rli_out_reserve(out, room + FRAMING + queue_len))
+        return false;
+    char *end = out->bytes + out->to, *at = end - batch->queues_size - (batch->count ? format_exists(head, batch->count) : 0);
+    const char *queues = memmove(at + room, end - batch->queues_size, batch->queues_size);
+
+    build(node, script->argv[KEY], script->length[KEY], script->argv[TOKEN], script->length[TOKEN], &command);
+    at += rli_format(&command, at, room);
+    request->end = node->conn.written + (uint64_t)(at - end);
+    at += format_exists(at, batch->count + 1);
+    char *next = (char *)memmove(at, queues, batch->queues_size) + batch->queues_size;
+
+    next += rli_format_length(next, '$', queue_len);
+    memcpy(next, script->argv[QUEUE], queue_len);
+    memcpy(next + queue_len, (char[]){'\r', '\n'}, 2);
+    next += queue_len + 2;
+    batch->queues_size = (size_t)(next - at);
+    batch->first->batch_size = (uint8_t)(batch->count + 1);
+    out->to += (size_t)(next - end);
+    node->conn.written += (uint64_t)(next - end);
+    rli_node_mark_dirty(node);
+    return true;
+}
+
+bool rli_native_takes_reply(struct rli_node *node, const struct rli_reply *reply)
 {
     struct rli_connection *conn = &node->conn;
 
-    conn->awaits_exists = !conn->awaits_exists;
-    if (!conn->awaits_exists)
+    if (conn->native_replies == node->owed.first->batch_size)
         return false;
-    conn->deleted = reply->type == RLI_INTEGER && reply->integer == 1;
+    conn->deleted |= (uint64_t)(reply->type == RLI_INTEGER && reply->integer == 1) << conn->native_replies++;
     if (reply->type == RLI_ERROR && rli_is_withheld(reply))
         conn->native = RLI_NATIVE_REFUSED;
     return true;
 }
 
-bool rli_native_has_deleted(const struct rli_node *node, struct rli_request *request, const struct rli_reply *exists)
+/* EXISTS does not tell which queue it has found, so each of the locks counts as having one. */
+void rli_native_split(struct rli_node *node, struct rli_request *first, const struct rli_reply *exists, struct rli_reply *ret)
 {
-    request->has_waiters = node->conn.deleted && (exists->type != RLI_INTEGER || exists->integer != 0);
-    return node->conn.deleted;
+    static const char refused[] = "ERR the server's compare-and-delete has deleted nothing";
+    struct rli_connection *conn = &node->conn;
+    struct rli_request *request = first;
+
+    for (uint32_t i = 0; i < first->batch_size; i++) {
+        bool deleted = conn->deleted >> i & 1;
+        request->has_waiters = deleted && (exists->type != RLI_INTEGER || exists->integer != 0);
+        ret[i] = deleted ? (struct rli_reply){.type = RLI_INTEGER, .integer = 1, .text = ""}
+                         : (struct rli_reply){.type = RLI_ERROR, .text = refused, .text_len = sizeof refused - 1};
+        request = i ? request->next : node->owed.first;
+    }
+    conn->native_replies = 0;
+    conn->deleted = 0;
 }

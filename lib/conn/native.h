@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* native.h - releases a lock with the server's own compare-and-delete, followed by EXISTS of its queue (S6.6). */
+/* native.h - releases locks with the server's own compare-and-delete, followed by one EXISTS of their queues (S6.6). */
 #ifndef RLI_NATIVE_H
 #define RLI_NATIVE_H
 
@@ -8,12 +8,14 @@
 /* Decides whether a release goes without its script. `script` holds that call, or gets it from `bytes` unless that is NULL. The
  * first release on a connection keeps its script, and is preceded by a trial of the command. */
 bool rli_native_choose(struct rli_node *node, const char *bytes, struct rli_command *script, rli_instant now);
-/* Writes both commands, and sets request->end to the end of the first. False: out of memory, and nothing was written. */
+/* Writes the command, adds the queue to the EXISTS of the node's batch, and sets request->end to the end of the former. False: out of
+ * memory, and nothing was written. */
 bool rli_native_write(struct rli_node *node, struct rli_request *request, const struct rli_command *script);
 
-/* Takes the reply if it is the first of the two. */
-bool rli_native_takes_first_reply(struct rli_node *node, const struct rli_reply *reply);
-/* Takes the second reply, and sets request->has_waiters. False: nothing was deleted, and only the script can tell why. */
-bool rli_native_has_deleted(const struct rli_node *node, struct rli_request *request, const struct rli_reply *exists);
+/* The oldest request is a native release. Takes the reply, unless it is the last of their batch, which is that to EXISTS. */
+bool rli_native_takes_reply(struct rli_node *node, const struct rli_reply *reply);
+/* Takes that last reply, and sets has_waiters in the requests of the batch, of which all but `first` are still owed. `ret` gets a
+ * reply for each, whose type is RLI_ERROR if nothing was deleted: only the script can tell why. */
+void rli_native_split(struct rli_node *node, struct rli_request *first, const struct rli_reply *exists, struct rli_reply *ret);
 
 #endif

@@ -156,7 +156,7 @@ static void ready(struct rli_node *node, rli_instant now)
 {
     rli_node_enter(node, RLI_NODE_READY);
     node->counts->connects_ok++;
-    node->conn.flow.round_trip = rli_until(now, node->conn.greeted); /* It is at most that. */
+    rli_flow_note_round_trip(&node->conn.flow, rli_until(now, node->conn.greeted)); /* It is at most that. */
     node->env->late_answers += node->needed && node->conn.flow.round_trip > node->env->terms.node_timeout;
     rli_node_tell(node, true, now);
     node->reconnecting = node->dropped = false;
@@ -346,7 +346,7 @@ static void measure(struct rli_node *node, const struct rli_request *request, rl
     rli_span took = rli_until(now, request->sent);
 
     if (request->load == request->weight && !node->owed.weight)
-        node->conn.flow.round_trip = took;
+        rli_flow_note_round_trip(&node->conn.flow, took);
     else
         rli_flow_adapt(&node->conn.flow, &node->env->terms, request->load, took, now);
 }
@@ -364,7 +364,11 @@ static void answered_batch(struct rli_node *node, struct rli_request *request, c
     struct rli_reply replies[RLI_MAX_KEYS];
     uint32_t count = request->batch_size;
 
-    rli_batch_split(node, request->batch, count, reply, replies);
+    node->conn.refuses_batches |= reply->type == RLI_ERROR && rli_is_cross_slot(reply);
+    if (request->native)
+        rli_native_split(node, request, reply, replies);
+    else
+        rli_batch_split(request->batch, count, reply, replies);
     for (uint32_t i = 0; request; i++) {
         if (replies[i].type != RLI_ERROR || !send_alone(node, request, now))
             node->sink->answered(request, &replies[i], now);
@@ -374,19 +378,9 @@ static void answered_batch(struct rli_node *node, struct rli_request *request, c
     }
 }
 
-static void answered_native(struct rli_node *node, struct rli_request *request, const struct rli_reply *exists, rli_instant now)
-{
-    static const struct rli_reply released = {.type = RLI_INTEGER, .integer = 1, .text = ""};
-
-    if (rli_native_has_deleted(node, request, exists))
-        node->sink->answered(request, &released, now);
-    else if (!send_alone(node, request, now))
-        lose(node, request, RL_NODE_UNREACHABLE, ENOMEM, now);
-}
-
 static void answered(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
-    if (node->owed.first->native && rli_native_takes_first_reply(node, reply))
+    if (node->owed.first->native && rli_native_takes_reply(node, reply))
         return;
     struct rli_request *request = rli_queue_pop(&node->owed);
 
@@ -409,8 +403,6 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
     }
     if (request->batch_size)
         answered_batch(node, request, reply, now);
-    else if (request->native)
-        answered_native(node, request, reply, now);
     else
         node->sink->answered(request, reply, now);
     if (node->state == RLI_NODE_DRAINING && !node->owed.first) /* the server has come to all of it */
@@ -439,7 +431,10 @@ static bool is_greeting_reply(const struct rli_node *node, const struct rli_repl
 static void take(struct rli_node *node, enum rli_next next, const struct rli_reply *reply, rli_instant now)
 {
     static const char garbage[] = "not a Redis server's answer";
+    struct rli_reply push;
 
+    if (next == RLI_NEXT_REPLY && reply->type == RLI_ARRAY && rli_node_is_message_array(node, reply, &push))
+        reply = &push;
     if (next == RLI_NEXT_REPLY && reply->type == RLI_PUSH && reply->push != RLI_PUSH_SUBSCRIBED) {
         rli_node_heard(node, reply, now);
     } else if (next == RLI_NEXT_REPLY && node->state == RLI_NODE_GREETING && is_greeting_reply(node, reply)) {
@@ -454,8 +449,7 @@ static void take(struct rli_node *node, enum rli_next next, const struct rli_rep
     } else if (node->state == RLI_NODE_DRAINING) {
         rli_node_lose_owed(node, false, RL_NODE_ERROR, EPROTO, garbage, now);
     } else {
-        node->mute = node->owed.first == &node->subscribing; /* it said yes to HELLO 3, but does not push */
-        node->fails_to_push |= node->mute;
+        rli_node_note_broken(node);
         rli_node_give_up_garbled(node, next == RLI_NEXT_REPLY ? "unexpected extra reply" : garbage, now);
     }
 }

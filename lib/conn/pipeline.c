@@ -133,21 +133,44 @@ RLI_COLD bool rli_node_listen(struct rli_node *node, rli_instant now)
 /* The server may refuse: then nobody waits on this connection. */
 RLI_COLD void rli_node_subscribed(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
-    if (reply->type != RLI_ERROR) {
-        node->hush = 0;
-        node->fails_to_push = false;
+    if (reply->type != RLI_ERROR)
         return;
-    }
     node->channel[0] = '\0';
     rli_node_go_deaf(node, now);
+}
+
+/* Kvrocks sends messages as arrays even in RESP3. Taken for a reply, one would shift all later replies to the wrong requests. */
+bool rli_node_is_message_array(const struct rli_node *node, const struct rli_reply *reply, struct rli_reply *ret)
+{
+    static const char kind[] = "message:";
+
+    if (reply->elements != 3 || strncmp(reply->text, kind, sizeof kind - 1) != 0)
+        return false;
+    size_t length = strlen(node->channel), head = sizeof kind - 1 + length;
+
+    if (!length || strncmp(reply->text + sizeof kind - 1, node->channel, length) != 0 || reply->text[head++] != ':')
+        return false;
+    *ret = (struct rli_reply){
+        .type = RLI_PUSH, .push = RLI_PUSH_MESSAGE, .text = reply->text + head, .text_len = reply->text_len - head};
+    return true;
 }
 
 RLI_COLD void rli_node_heard(struct rli_node *node, const struct rli_reply *push, rli_instant now)
 {
     struct rli_message message;
 
-    if (node->listening && push->push == RLI_PUSH_MESSAGE && rli_channel_read(push->text, push->text_len, &message))
-        node->sink->told(node->owner, node->voter, &message, now);
+    if (!node->listening || push->push != RLI_PUSH_MESSAGE || !rli_channel_read(push->text, push->text_len, &message))
+        return;
+    node->hush = 0;
+    node->fails_to_push = false;
+    node->sink->told(node->owner, node->voter, &message, now);
+}
+
+/* Waiters whose connection breaks at each wake-up would queue again and again, and never get their turn. */
+RLI_COLD void rli_node_note_broken(struct rli_node *node)
+{
+    node->mute = node->listening && (node->fails_to_push || node->owed.first == &node->subscribing);
+    node->fails_to_push |= node->listening;
 }
 
 RLI_COLD void rli_node_go_deaf(struct rli_node *node, rli_instant now)

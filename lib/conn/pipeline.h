@@ -88,6 +88,8 @@ struct rli_batch { /* the last requests of the output, which can be merged (batc
     uint32_t count;
     struct rli_request *first;
     uint64_t start, end; /* in the connection's stream */
+    bool is_native;      /* They are releases without a script, and share only an EXISTS (native.h), ... */
+    size_t queues_size;  /* ... whose arguments take so many bytes. */
 };
 
 enum rli_native_state { RLI_NATIVE_UNTRIED, RLI_NATIVE_TRYING, RLI_NATIVE_ALLOWED, RLI_NATIVE_REFUSED }; /* native.h */
@@ -99,8 +101,8 @@ struct rli_connection { /* zeroed when it ends */
     struct rli_flow flow;
     struct rli_batch batch;
     enum rli_native_state native;
-    bool awaits_exists;       /* the oldest request is a native release that has had its first reply ... */
-    bool deleted;             /* ... which was 1 */
+    uint32_t native_replies;  /* The oldest requests are native releases, of which so many have been answered, ... */
+    uint64_t deleted;         /* ... these with 1. */
     bool refuses_batches;     /* its server has found the keys of one in different slots */
     uint64_t written, gone;   /* bytes of its stream: appended, and taken by the socket */
     rli_instant heard;        /* last bytes in */
@@ -217,7 +219,7 @@ struct rli_node {
     bool dirty;         /* it is in the pool's list */
     bool listening;     /* SUBSCRIBE was written */
     bool mute;          /* the next greeting does without HELLO */
-    bool fails_to_push; /* The server has accepted HELLO 3, but has not answered SUBSCRIBE with a push. */
+    bool fails_to_push; /* A connection that listened has broken, and no wake-up has arrived since. */
     rli_span hush;      /* so long does a connection without HELLO last: the server may only have been busy */
 
     rli_instant begun;           /* when the last attempt to connect began */
@@ -316,6 +318,10 @@ const char *rli_node_channel(const struct rli_node *node);
 bool rli_node_listen(struct rli_node *node, rli_instant now);
 void rli_node_subscribed(struct rli_node *node, const struct rli_reply *reply, rli_instant now);
 void rli_node_heard(struct rli_node *node, const struct rli_reply *push, rli_instant now);
+/* Is this array a message on the connection's channel? Then `ret` is the same as a push. */
+bool rli_node_is_message_array(const struct rli_node *node, const struct rli_reply *reply, struct rli_reply *ret);
+/* The peer has closed or garbled the connection. If its subscription may be the cause, the next one does without (D25). */
+void rli_node_note_broken(struct rli_node *node);
 void rli_node_go_deaf(struct rli_node *node, rli_instant now); /* tells the sink that the subscription has ended */
 
 #endif

@@ -45,9 +45,9 @@ struct rli_request {
     bool listens : 1; /* it takes a place in a queue: not sent before the connection listens on its channel, or else not at all */
     bool alone : 1;   /* a batch or native release has failed: it is sent again as a call of its own */
     bool native : 1;  /* a release that may go without its script; once it is written: that did */
-    bool has_waiters : 1; /* ... and found a queue, to which the lock still has to be passed */
+    bool has_waiters : 1; /* ... and its batch found a queue, so the lock may still have to be passed on */
     uint8_t batch;        /* enum rli_batch_kind of its command */
-    uint8_t batch_size;   /* so many requests, from this one on, were merged into one call; 0 = none */
+    uint8_t batch_size;   /* so many requests, from this one on, share one call, or one EXISTS; 0 = none */
     uint8_t weight;       /* in the connection's window (core/flow.h); 0: it is not limited */
     uint16_t load;        /* the weight of all unanswered requests when it was written, its own included */
     rli_instant sent;

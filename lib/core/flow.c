@@ -21,7 +21,7 @@ static int64_t largest_window(const struct rli_flow *flow)
  * that at once. A fast one grows it to at most four times the load that was tried. */
 void rli_flow_adapt(struct rli_flow *flow, const struct rli_terms *terms, uint32_t load, rli_span took, rli_instant now)
 {
-    flow->round_trip = rli_min(flow->round_trip, took);
+    rli_flow_note_round_trip(flow, rli_min(flow->round_trip, took));
     rli_span target = rli_flow_target(flow, terms);
     int64_t fits = load * target / rli_max(took, target / 4 + 1);
     int64_t window = took > target ? fits : rli_max(fits, rli_flow_window(flow, now));

@@ -8,20 +8,32 @@
 
 #include "core/quorum.h"
 
-enum { RLI_MIN_WINDOW = 64, RLI_INITIAL_WINDOW = 512, RLI_MAX_WINDOW = 8192 };
+enum { RLI_MIN_WINDOW = 64, RLI_INITIAL_WINDOW = 512, RLI_MAX_INITIAL_WINDOW = 8192, RLI_MAX_WINDOW = 32768 };
 
 /* A script on a holder list may take the server a hundred times as long as a SET. */
 enum { RLI_HOLDER_LIST_WEIGHT = 32 };
 
 struct rli_flow {        /* A new connection has it zeroed. */
     rli_span round_trip; /* without queueing; 0 until it is known */
+    rli_span distance;   /* the shortest round trip so far, which a busy server does not lengthen */
     rli_instant expires; /* The window is forgotten then, so that neither a stall nor a fast moment has a lasting effect. */
     uint32_t window;
 };
 
+/* The handshake, or a request that had the connection to itself, was answered after `took`. */
+static inline void rli_flow_note_round_trip(struct rli_flow *flow, rli_span took)
+{
+    flow->round_trip = took;
+    flow->distance = flow->distance ? rli_min(flow->distance, took) : took;
+}
+
+/* A request that waits for room loses a round trip, and a distant server leaves it time for only a few. So the initial window grows
+ * with the distance, to what a server that needs 10 us for each request answers in that time. */
 static inline uint32_t rli_flow_window(const struct rli_flow *flow, rli_instant now)
 {
-    return flow->window && now < flow->expires ? flow->window : RLI_INITIAL_WINDOW;
+    if (flow->window && now < flow->expires)
+        return flow->window;
+    return (uint32_t)rli_min(rli_max(flow->distance / (RLI_MS / 100), RLI_INITIAL_WINDOW), RLI_MAX_INITIAL_WINDOW);
 }
 
 /* Returns how long a request may take before the connection counts as congested. */

@@ -299,6 +299,7 @@ RLI_HOT static void acquire_finish(struct rli_op *op, int status, rli_instant no
     if (status == RL_OK) {
         rli_lock_set_fence(op->lock, op->machine.acquire.attempt.fencing.token);
         op->lock->state = RLI_LOCK_HELD;
+        op->lock->may_overtake = op->begun < op->engine->overtakes_until;
     }
     rli_keep_look(&op->engine->keep, op->lock, now);
     if (op->has_former && !op->conclusive && status == op->machine.acquire.verdict)

@@ -128,6 +128,7 @@ struct rli_engine { /* what the operations of a client work with; the functions 
     struct rli_keep keep;
     struct rli_tickets tickets;
     struct rli_heat heat;
+    rli_instant overtakes_until; /* A lock that is asked for before this may be taken ahead of its waiters (S6.6). */
     struct rli_backlog backlog;
     size_t acquisitions;               /* started and not finished */
     struct rli_crowds crowds;          /* waiters for exclusive locks */

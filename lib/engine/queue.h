@@ -15,6 +15,8 @@ void rli_queue_give_back(struct rli_engine *engine, const rl_lock *lock, rli_ins
 
 /* Returns the nodes on which nobody is likely to wait for a lock that is about to be released (S6.6). */
 uint32_t rli_queue_unlikely_nodes(const struct rli_engine *engine, const rl_lock *lock, rli_instant now);
+/* A native release has freed the lock on that node, although it may have waiters. */
+void rli_queue_pass_on(struct rli_engine *engine, rl_lock *lock, uint32_t node, rli_instant now);
 
 /* Nodes that may keep a queue for us now. */
 RLI_COLD uint32_t rli_queue_keepers(const struct rli_op *op, rli_instant now);

@@ -98,7 +98,7 @@ RLI_HOT static void count_vote(struct rli_request *request, struct rli_answer *a
         round->slots->lock->taken_over = true;
     rli_queue_notice(engine_of(round), round, answer, now);
     if (request->has_waiters)
-        rli_round_follow_up(round->rounds, round->slots->lock, RLI_RELEASE, node, now);
+        rli_queue_pass_on(engine_of(round), round->slots->lock, node, now);
     if (has_missed_fence(round, answer))
         rli_round_follow_up(round->rounds, round->slots->lock, RLI_RAISE, node, now);
     if (round->op)

@@ -43,7 +43,9 @@ bool rli_codec_partial(const struct rli_codec *codec);
 
 /* The size of the command in RESP; the command itself in `to`, if it fits into `room`. */
 size_t rli_format(const struct rli_command *command, char *to, size_t room);
-/* The inverse, for bytes that rli_format has written: `ret` borrows its words from them. Returns where the command ends. */
+/* Writes the line that begins an array ('*') or a string ('$') of that length, in at most 23 bytes, and returns its size. */
+size_t rli_format_length(char *to, char letter, size_t value);
+/* The inverse of rli_format, for bytes that it has written: `ret` borrows its words from them. Returns where the command ends. */
 const char *rli_parse(const char *bytes, struct rli_command *ret);
 
 #endif

@@ -2,6 +2,10 @@
 /* test_native.c - the release by the server's own compare-and-delete (S6.6). Most cases need Redis 8.4 or Valkey 9. */
 #include "real.h"
 
+#include "redlatch_async.h"
+
+#include <poll.h>
+
 enum { TRIES = 200 };
 
 static const char *command; /* in lower case */
@@ -88,6 +92,63 @@ static void a_waiter_still_gets_the_lock(void **state)
     ts_check(ts_wait_present(P1, "rl:k", SOON) && ts_holds(P1, "rl:k", "~7 wake"), "the lock was not passed on");
     redisFree(waiter);
     rl_client_free(client);
+}
+
+static struct {
+    rl_async *async;
+    int turns, status;
+} worker;
+
+static void work(int status, rl_lock *lock, const rl_report *report, void *user_data);
+
+static void ask_for_work(void)
+{
+    rl_request request;
+
+    rl_request_init(&request);
+    request.name = "k";
+    request.name_len = 1;
+    request.ttl_ms = LONG;
+    ts_equal(rl_async_acquire(worker.async, &request, work, NULL, NULL), RL_OK);
+}
+
+/* The first turn includes the command's trial, and a waiter arrives during the second. */
+static void work(int status, rl_lock *lock, const rl_report *report, void *user_data)
+{
+    (void)report, (void)user_data;
+    worker.status = status;
+    if (status != RL_OK)
+        return;
+    if (++worker.turns == 2)
+        add_waiter();
+    ts_equal(rl_async_release(lock, NULL, NULL), RL_OK);
+    ask_for_work();
+}
+
+/* A busy machine may make the worker too slow for the native command, so that it gets no turn ahead at all. */
+static void a_worker_overtakes_a_waiter_once_at_most(void **state)
+{
+    rl_options options = options_with(SOON, 300);
+
+    (void)state;
+    rl_client_free(begin(ts_server_url(P1)));
+    redisContext *waiter = redisConnect("127.0.0.1", ts_server_port(P1));
+
+    freeReplyObject(redisCommand(waiter, "SUBSCRIBE wake"));
+    for (int i = 0; i < TRIES && worker.turns != 3; i++) {
+        ts_command(P1, "FLUSHALL");
+        ts_equal(rl_async_open(ts_server_url(P1), &options, &worker.async, NULL), RL_OK);
+        worker.turns = worker.status = 0;
+        for (ask_for_work(); worker.status == RL_OK; ts_between(worker.turns, 0, 3)) {
+            ts_equal(poll(&(struct pollfd){.fd = rl_async_fd(worker.async), .events = POLLIN}, 1, LONG), 1);
+            ts_equal(rl_async_process(worker.async), RL_OK);
+        }
+        ts_equal(worker.status, RL_BUSY);
+        ts_check(ts_holds(P1, "rl:k", "~7 wake"), "the lock was not passed on");
+        rl_async_free(worker.async);
+    }
+    ts_equal(worker.turns, 3);
+    redisFree(waiter);
 }
 
 static void other_releases_keep_the_script(void **state)
@@ -212,18 +273,36 @@ static void the_script_follows_where_a_queue_exists(void **state)
     check_script_follows(":1\r\n");
 }
 
+/* Each release here finds a queue, so the next lock may have been taken ahead of it. */
+static void a_lock_taken_ahead_of_waiters_keeps_the_script(void **state)
+{
+    ts_proxy *proxy = pretend();
+    int64_t began = ts_mono_ms();
+
+    (void)state;
+    ts_set_px(P1, "{rl:k}:queue", "anything", LONG);
+    ts_proxy_answer(proxy, "DELEX", -1, ":1\r\n");
+    rl_client *client = patient(ts_proxy_url(proxy));
+    cycle_often(client);
+    ts_between(ts_proxy_requests(proxy, "DELEX"), 1, 2 + (ts_mono_ms() - began) / 1000); /* The first is the trial. */
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(a_brief_lock_needs_no_script),
         REAL_TEST(the_script_explains_a_loss),
         REAL_TEST(a_waiter_still_gets_the_lock),
+        REAL_TEST(a_worker_overtakes_a_waiter_once_at_most),
         REAL_TEST(other_releases_keep_the_script),
         REAL_TEST(an_acl_may_refuse_the_command),
         REAL_TEST(an_unknown_command_is_tried_once),
         REAL_TEST(a_client_without_a_queue_is_not_told_of_the_command),
         REAL_TEST(the_script_follows_a_zero),
         REAL_TEST(the_script_follows_where_a_queue_exists),
+        REAL_TEST(a_lock_taken_ahead_of_waiters_keeps_the_script),
     };
     return REAL_RUN("native", tests);
 }

@@ -348,6 +348,66 @@ static void subscribe_may_be_answered_in_resp2(void **state)
     end();
 }
 
+/* Kvrocks does this. An array about another channel is a reply like any other. */
+static void a_wake_up_may_be_an_array(void **state)
+{
+    char array[128];
+
+    (void)state;
+    begin_listener();
+    snprintf(array, sizeof array, "*3\r\n$7\r\nmessage\r\n$33\r\n%s\r\n$4\r\ngo 1\r\n", rli_node_channel(&alone.node));
+    wait_for("a");
+    wait_for("b");
+    receive(SUBSCRIBED);
+    receive(array);
+    receive(":0\r\n*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$4\r\ngo 2\r\n");
+    receive(array);
+    expect_log("go-1 a:0 b:[3] go-1");
+    expect_state(RLI_NODE_READY);
+    end();
+}
+
+/* Breaks a connection that listens, and lets the next request connect. */
+static void break_listener(bool garbles, bool after_wake_up)
+{
+    wait_for("a");
+    receive(SUBSCRIBED ":1\r\n");
+    if (after_wake_up)
+        receive(SAID(4, "go 1"));
+    if (garbles)
+        receive("what?\r\n");
+    else
+        rli_node_ended(&alone.node, ECONNRESET, fake.now);
+    forget_log();
+    ask(RLI_EXTEND, "x", 250 * MS);
+}
+
+static void connect_with_hello(void)
+{
+    rli_node_connected(&alone.node, fake.now);
+    expect_sent("HELLO 3", AFTER_HELLO);
+    receive(HELLO_ANSWER "+OK\r\n" REST_OF_GREETING);
+    expect_sent(EXTEND("x"));
+    receive(":1\r\n");
+}
+
+/* D25: once may be a restart. Twice without a wake-up in between, the wake-ups themselves may be what breaks it. */
+static void waiters_poll_if_listening_breaks_the_connection(void **state)
+{
+    (void)state;
+    for (int garbles = 0; garbles < 2; garbles++) {
+        begin_listener();
+        for (int i = 0; i < 3; i++) {
+            break_listener(garbles, i > 0);
+            connect_with_hello();
+        }
+        break_listener(garbles, false);
+        connect_without_hello(8);
+        assert_null(rli_node_channel(&alone.node));
+        end();
+    }
+}
+
 /* Who has a place is told once that its connection is over, before those who are owed an answer, and the next connection has a channel of
  * its own. */
 static void the_end_of_the_connection_is_told(void **state)
@@ -438,6 +498,8 @@ int main(void)
         cmocka_unit_test(a_place_may_wait_for_the_connection),
         cmocka_unit_test(a_server_is_told_what_library_this_is),
         cmocka_unit_test(words_stand_between_answers),
+        cmocka_unit_test(a_wake_up_may_be_an_array),
+        cmocka_unit_test(waiters_poll_if_listening_breaks_the_connection),
         cmocka_unit_test(other_pushes_are_passed_over),
         cmocka_unit_test(without_resp3_there_is_no_channel),
         cmocka_unit_test(hello_may_end_the_connection),

@@ -49,8 +49,53 @@ static void distance_is_no_congestion(void **state)
     struct rli_flow flow = {.round_trip = 70 * RLI_MS};
 
     (void)state;
-    fill(&flow, 70 * RLI_MS, 1000, 10);
+    fill(&flow, 70 * RLI_MS, 100, 15);
     assert_int_equal(rli_flow_window(&flow, start), RLI_MAX_WINDOW);
+}
+
+/* The target must leave time for the answer, however distant the server is. */
+static void the_target_stays_below_the_node_timeout(void **state)
+{
+    struct rli_flow flow = {.round_trip = 160 * RLI_MS};
+
+    (void)state;
+    assert_in_range(fill(&flow, 160 * RLI_MS, 100000, 30), 170 * RLI_MS, 181 * RLI_MS);
+}
+
+static void one_fast_answer_at_most_quadruples_the_load(void **state)
+{
+    struct rli_flow flow = {.round_trip = 10 * RLI_MS};
+
+    (void)state;
+    rli_flow_adapt(&flow, &terms, 500, 5 * RLI_MS, start);
+    assert_in_range(rli_flow_window(&flow, start), 1990, 2000);
+    rli_flow_adapt(&flow, &terms, 2, 5 * RLI_MS, start); /* A light load says nothing against the window. */
+    assert_in_range(rli_flow_window(&flow, start), 1990, 2000);
+}
+
+static void the_initial_window_grows_with_the_distance(void **state)
+{
+    static const int windows[][2] = {{1, RLI_INITIAL_WINDOW}, {30, 3000}, {80, 8000}, {200, RLI_MAX_INITIAL_WINDOW}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof windows / sizeof *windows; i++) {
+        struct rli_flow flow = {0};
+        rli_flow_note_round_trip(&flow, windows[i][0] * RLI_MS);
+        assert_int_equal(rli_flow_window(&flow, start), windows[i][1]);
+    }
+}
+
+/* A slow handshake is forgotten at the first fast answer, and a later slow answer changes nothing. */
+static void a_busy_server_is_not_distant(void **state)
+{
+    struct rli_flow flow = {0};
+
+    (void)state;
+    rli_flow_note_round_trip(&flow, 100 * RLI_MS);
+    rli_flow_adapt(&flow, &terms, 2, RLI_MS, start);
+    assert_int_equal(rli_flow_target(&flow, &terms), 40 * RLI_MS);
+    rli_flow_note_round_trip(&flow, 100 * RLI_MS);
+    assert_int_equal(rli_flow_window(&flow, start + 1000 * RLI_MS), RLI_INITIAL_WINDOW);
 }
 
 static void a_stall_is_forgotten(void **state)
@@ -71,6 +116,10 @@ int main(void)
         cmocka_unit_test(a_full_window_is_answered_within_the_target),
         cmocka_unit_test(the_window_has_limits),
         cmocka_unit_test(distance_is_no_congestion),
+        cmocka_unit_test(the_target_stays_below_the_node_timeout),
+        cmocka_unit_test(one_fast_answer_at_most_quadruples_the_load),
+        cmocka_unit_test(the_initial_window_grows_with_the_distance),
+        cmocka_unit_test(a_busy_server_is_not_distant),
         cmocka_unit_test(a_stall_is_forgotten),
     };
     return cmocka_run_group_tests_name("flow", tests, NULL, NULL);
