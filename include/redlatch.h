@@ -299,7 +299,8 @@ typedef struct rl_request {
     uint64_t owner;
     /* With an owner: 1 = this request is never the one that gives up in a deadlock; 0 (default) = it may be. Since 0.4. */
     uint32_t keep_waiting;
-    /* With an owner: locks that count as the owner's in deadlock detection, but are not re-entered. Borrowed for the call. Since 0.4. */
+    /* With an owner: locks that count as the owner's in deadlock detection, but are not re-entered. Borrowed for the call. Each is
+     * copied if the request may wait for over a second, and costs two script calls in each pass of the search. Since 0.4. */
     uint32_t enclosing_count;
     const rl_enclosing *enclosing;
 } rl_request;
@@ -562,12 +563,18 @@ RL_API int rl_lock_permit(const rl_lock *lock);
  *
  * The handles may end in any order, and the last one ends the lock. Releasing another one sends nothing, and returns RL_OK, or RL_LOST if
  * the lease is over. Each has its own on_event, but they share rl_lock_lost_fd. rl_lock_stop_renewing and rl_release_after are RL_E_INVALID
- * while the lock has other handles. Re-entries that succeed, and their releases, are neither counted nor logged.
+ * while the lock has other handles. Re-entries that succeed, and their releases, are neither counted nor logged. Their depth has no limit:
+ * each takes constant time and about 160 bytes.
+ *
+ * Any handle may extend the lease, and none shortens it. Only an extension through the oldest remaining handle changes the ttl of renewal.
+ * rl_async_release cancels the extension that was begun through the same handle. A re-entry that asked for touch_within_ms may call
+ * rl_lock_touch, but only the first request's limit is enforced.
  *
  * A request that has waited for a second while its owner holds other locks looks for a cycle of waiting owners, in any processes. One request
  * of a cycle, chosen at random, ends with RL_E_DEADLOCK. Its owner keeps its locks, and must release them for the others to go on. The report,
- * rl_last_error and the log name the cycle. If all its requests have keep_waiting, each blocking call instead gets an RL_EVENT_WAITING with
- * that status and report. A cycle that is reported has existed; redlatch(7), DEADLOCKS, says which ones are not found. */
+ * rl_last_error and the log name the cycle, and the first two its owners. If all its requests have keep_waiting, each blocking call instead
+ * gets an RL_EVENT_WAITING with that status and report. A cycle that is reported has existed; redlatch(7), DEADLOCKS, says which ones are
+ * not found, and how the search slows down with the number of held locks. */
 
 /* ---- Holding a lock for longer than one lease ------------------------------------------------------------------------------------
  * With rl_request.renew the library extends the lease by itself after about a third of it, and tries again while that fails. Nodes that
@@ -586,8 +593,8 @@ RL_API int rl_lock_permit(const rl_lock *lock);
 /* Tells the library that the worker does not hang, for a lock with touch_within_ms. An atomic write and a clock reading, no I/O.
  * A late call still counts if the lease has not ended.
  *
- * Returns RL_OK; RL_LOST (the lock is lost: stop working); RL_E_INVALID (NULL, or touch_within_ms was 0); RL_E_FORKED. Any thread while
- * the handle lives. Since 0.1. */
+ * Returns RL_OK; RL_LOST (the lock is lost: stop working); RL_E_INVALID (NULL, or touch_within_ms was 0 for both the lock and this
+ * handle); RL_E_FORKED. Any thread while the handle lives. Since 0.1. */
 RL_API int rl_lock_touch(rl_lock *lock);
 
 /* Stops renewal: you hold the lock until its lease ends, or longer if you call rl_extend. A renewal that has begun may still make the lease
@@ -671,13 +678,12 @@ RL_API RL_CHECK int rl_fenced_set(rl_client *store, const void *key, size_t key_
 
 /* Why this thread's last call failed, as one line for a log, without secrets: rl_strstatus, then the cause where one is known:
  *     the lock service is unavailable: 10.0.0.2:6379 unreachable: connect: Connection refused (check the address ...)
- * Set by every result but RL_OK of rl_client_new, rl_async_open, rl_acquire, rl_acquire_renewed, rl_acquire_with, rl_acquire_all,
- * rl_extend, rl_release and rl_release_with, with or without a report. Since 0.4 also by rl_client_check, and whenever the servers
- * make another blocking call fail that takes a report. As with errno, read it right after the failure: success does not
- * clear it, and other failing calls may change it. At most 1023 bytes; a longer line ends in "...".
+ * Every status but RL_OK sets it, whether a call returns that status or a callback or event is given it (since 0.5). As with errno,
+ * read it right after the failure, or first thing in the callback: success does not clear it, and the next failure replaces it. At
+ * most 1023 bytes; a longer line ends in "...".
  *
- * Since 0.4 it says why a lock was lost: after RL_LOST from those calls and from rl_lock_wait_lost, during the callback of
- * RL_EVENT_LOST, and with an RL_ELECTION_STOP whose reason is RL_STOP_NOT_RENEWED.
+ * It also says why a lock was lost during the callback of RL_EVENT_LOST, and with an RL_ELECTION_STOP whose reason is
+ * RL_STOP_NOT_RENEWED.
  *
  * Returns a string that belongs to the calling thread; "" before its first failure. Never NULL. Since 0.3. */
 RL_API const char *rl_last_error(void);
