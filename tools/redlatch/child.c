@@ -23,7 +23,8 @@ static void set_number(const char *name, int64_t value)
 /* Set last, so that in a nested run the inner lock's values count. Returns false if out of memory. */
 static bool set_environment(const struct run *run, const struct grant *grant)
 {
-    servers_hide();
+    if (!servers_pass_on(run->shared->settings))
+        return false;
     setenv("REDLATCH_NAME", run->name, 1);
     setenv("REDLATCH_LABEL", grant->label, 1);
     set_number("REDLATCH_TTL_MS", grant->ttl_ms);
@@ -34,6 +35,8 @@ static bool set_environment(const struct run *run, const struct grant *grant)
     unsetenv("REDLATCH_TOKEN");
     if (run->options->export_token && *grant->token)
         setenv("REDLATCH_TOKEN", grant->token, 1);
+    if (run->elects && !enclosing_add_leader(grant->label, run->name))
+        return false;
     if (grant->holder && !enclosing_add_holder(grant->holder, run->name))
         return false;
     return !*grant->token || enclosing_add(grant->token, grant->fence, grant->ttl_ms);

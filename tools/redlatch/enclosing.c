@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* enclosing.c - reads and writes REDLATCH_HELD and REDLATCH_HOLDERS. */
+/* enclosing.c - reads and writes REDLATCH_HELD, REDLATCH_HOLDERS and REDLATCH_LEADERS. */
 #include "enclosing.h"
 
 #include "escape.h"
+#include "say.h"
 #include "servers.h"
 
 #include <inttypes.h>
@@ -13,6 +14,8 @@
 
 #define HELD_VARIABLE "REDLATCH_HELD"
 #define HOLDERS_VARIABLE "REDLATCH_HOLDERS"
+#define LEADERS_VARIABLE "REDLATCH_LEADERS"
+enum { NAME_SIZE = 4 * RL_MAX_NAME + 1, LEADER_SIZE = 4 * RL_MAX_LABEL + 1 + NAME_SIZE };
 enum { HELD_DIGITS = 8, ID_DIGITS = 16, LOOKS = 3, LOOK_INTERVAL_MS = 50 };
 
 static const char *entries(const char *variable)
@@ -42,11 +45,54 @@ bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms)
 
 bool enclosing_add_holder(uint64_t holder, const char *name)
 {
-    char entry[ID_DIGITS + 1 + 4 * RL_MAX_NAME + 1];
+    char entry[ID_DIGITS + 1 + NAME_SIZE];
     size_t length = (size_t)snprintf(entry, sizeof entry, "%016" PRIx64 ":", holder);
 
     escape(entry + length, sizeof entry - length, name, strlen(name), " \\");
     return prepend(HOLDERS_VARIABLE, entry);
+}
+
+static const char *leader_entry(char entry[LEADER_SIZE], const char *label, const char *name)
+{
+    size_t length = strlen(escape(entry, LEADER_SIZE - NAME_SIZE, label, strlen(label), " \\:"));
+
+    entry[length++] = ':';
+    escape(entry + length, NAME_SIZE, name, strlen(name), " \\");
+    return entry;
+}
+
+bool enclosing_add_leader(const char *label, const char *name)
+{
+    char entry[LEADER_SIZE];
+
+    return prepend(LEADERS_VARIABLE, leader_entry(entry, label, name));
+}
+
+/* Is there an entry that has this text after its first `skip` bytes? */
+static bool has_entry(const char *variable, size_t skip, const char *text)
+{
+    for (const char *at = entries(variable); *at; at += strspn(at, " ")) {
+        size_t length = strcspn(at, " ");
+        if (length == skip + strlen(text) && strncmp(at + skip, text, length - skip) == 0)
+            return true;
+        at += length;
+    }
+    return false;
+}
+
+bool enclosing_has_name(const char *name)
+{
+    char escaped[NAME_SIZE];
+
+    return has_entry(HOLDERS_VARIABLE, ID_DIGITS + 1, escape(escaped, sizeof escaped, name, strlen(name), " \\"));
+}
+
+bool enclosing_leads(const struct holder *holder, const char *name)
+{
+    char entry[LEADER_SIZE], label[sizeof holder->label];
+
+    unescape(memcpy(label, holder->label, sizeof label));
+    return holder->servers && has_entry(LEADERS_VARIABLE, 0, leader_entry(entry, label, name));
 }
 
 /* The variable is only a hint, and may be about another prefix, so an entry that makes no sense here is skipped. */
@@ -155,4 +201,22 @@ bool enclosing_blocks(rl_client *client, const rl_request *request, bool queued)
     }
     rl_report_free(report);
     return obstacle != OTHER_CLIENTS;
+}
+
+void enclosing_warn_of_wait(rl_client *client, const char *name)
+{
+    struct holders holders = {0};
+    const char *command = NULL;
+    rl_report *report;
+
+    if ((!enclosing_exists() && !*entries(LEADERS_VARIABLE)) || rl_report_new(&report))
+        return;
+    if (rl_inspect(client, name, strlen(name), report) == RL_BUSY)
+        holders_find(client, name, strlen(name), report, &holders);
+    for (size_t i = 0; !command && i < holders.held; i++)
+        command = enclosing_is(&holders.at[i], NULL) ? "run" : enclosing_leads(&holders.at[i], name) ? "elect" : NULL;
+    if (command)
+        say("%s: warning: held by an enclosing redlatch %s, which may be waiting for itself", name, command);
+    holders_free(&holders);
+    rl_report_free(report);
 }

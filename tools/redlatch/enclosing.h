@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* enclosing.h - tells a nested `redlatch run` which locks the enclosing runs hold.
+/* enclosing.h - tells a nested command which locks the enclosing ones hold.
  *
  * REDLATCH_HELD has an entry "<digits>:<fencing token>:<ttl in ms>" for each, separated by spaces. The digits are the first eight of
  * the token, so the rest stays hard to guess. Version 0.2 writes and searches for the digits alone.
  *
- * REDLATCH_HOLDERS has an entry "<holder id>:<escaped name>" for each, which is what deadlock detection needs. */
+ * REDLATCH_HOLDERS has an entry "<holder id>:<escaped name>" for each, which is what deadlock detection needs.
+ *
+ * REDLATCH_LEADERS has an entry "<escaped label>:<escaped name>" for each enclosing `elect`, which has no token to pass on. */
 #ifndef TOOL_ENCLOSING_H
 #define TOOL_ENCLOSING_H
 
@@ -19,6 +21,18 @@ bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms);
 
 /* The same for REDLATCH_HOLDERS. */
 bool enclosing_add_holder(uint64_t holder, const char *name);
+
+/* The same for REDLATCH_LEADERS. */
+bool enclosing_add_leader(const char *label, const char *name);
+
+/* Has an enclosing run taken this name, on whatever servers and with whatever prefix? */
+bool enclosing_has_name(const char *name);
+
+/* Is this holder of the name an enclosing `elect`? */
+bool enclosing_leads(const struct holder *holder, const char *name);
+
+/* Warns if an enclosing `run` or `elect` holds the name in any mode. Call it before a wait for all of its holders. */
+void enclosing_warn_of_wait(rl_client *client, const char *name);
 
 /* Makes the enclosing runs' locks count as the request's own in deadlock detection. Returns the memory that the request then refers to,
  * which the caller frees, or NULL if there are none or there is no memory. */

@@ -2,12 +2,17 @@
 /* lease.c - see lease.h. */
 #include "lease.h"
 
+#include "cause.h"
 #include "say.h"
 #include "servers.h"
 #include "tree.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+
+enum { RETRY_PAUSE_MS = 100 };
 
 /* SIGUSR1 ends the waiting: the front sends it with each signal of its own, and the kernel when the front dies. It is blocked but here. */
 static rl_client *waiting;
@@ -37,12 +42,18 @@ static bool reenter(struct lease *lease, const rl_request *request)
 
     if (!enclosing_exists() || rl_report_new(&report))
         return false;
-    if (rl_inspect(lease->client, request->name, request->name_len, report) == RL_BUSY)
+    int rc = rl_inspect(lease->client, request->name, request->name_len, report);
+    bool found = false;
+    if (rc == RL_BUSY)
         holders_find(lease->client, request->name, request->name_len, report, &holders);
     for (size_t i = 0; !lease->reentered && i < holders.held; i++) {
         lease->outer = holders.at[i];
+        found |= enclosing_is(&lease->outer, NULL);
         lease->reentered = enclosing_is(&lease->outer, NULL) && enclosing_covers(&lease->outer, request);
     }
+    if (rc >= 0 && !found && enclosing_has_name(request->name))
+        say("%s: warning: --reenter takes a different lock: the enclosing run has other servers or another prefix, or has ended",
+            (const char *)request->name);
     holders_free(&holders);
     rl_report_free(report);
     return lease->reentered;
@@ -62,7 +73,15 @@ static bool acquire(const struct run *run, struct lease *lease, struct refusal *
     request.renew = 1;
     request.shared = (uint32_t)options->shared;
     request.permits = (uint32_t)options->permits;
-    return (options->reenter && reenter(lease, &request)) || take_lock(options, lease->client, &request, &lease->lock, ret_refusal);
+    if (options->reenter && reenter(lease, &request))
+        return true;
+    if (!take_lock(options, lease->client, &request, &lease->lock, ret_refusal))
+        return false;
+    int64_t max_ttl_ms = servers_settings()->max_ttl_ms;
+    if (max_ttl_ms && options->at_least_ms > max_ttl_ms)
+        say("%s: warning: --at-least is above max_ttl, so the lock is kept for at most %.10g s after the command", run->name,
+            (double)max_ttl_ms / 1000);
+    return true;
 }
 
 static bool stand(const struct run *run, struct lease *lease, struct refusal *ret_refusal)
@@ -83,6 +102,7 @@ bool lease_take(const struct run *run, struct lease *ret_lease, struct end_messa
     strcpy(ret_end->words, "failed");
     if (!waiting && (ret_end->code = servers_client(run->options, &waiting)))
         return false;
+    servers_describe(run->shared->settings);
     ret_lease->client = waiting;
     sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_cancel, .sa_flags = SA_RESTART}, &inherited);
     allow_cancel(SIG_UNBLOCK);
@@ -134,19 +154,70 @@ bool lease_must_stop(const struct lease *lease)
     return lease->election && rl_election_check(lease->election) != RL_OK;
 }
 
+/* Waits before another try. Returns false if that is of no use, if it would be after `until`, or if the tool is told to end. */
+static bool pause_for_retry(const struct run *run, int rc, int64_t until)
+{
+    struct pollfd front = {run->keeper_socket, POLLIN, 0};
+    struct signal_message message;
+
+    if ((rc != RL_E_NO_QUORUM && rc != RL_E_TOO_SLOW && rc != RL_E_AUTH) || now_ms() + RETRY_PAUSE_MS >= until)
+        return false;
+    if (poll(&front, 1, RETRY_PAUSE_MS) <= 0)
+        return true;
+    return recv(front.fd, &message, sizeof message, MSG_DONTWAIT) == sizeof message &&
+           (message.number == SIGUSR1 || message.number == SIGUSR2);
+}
+
+/* Makes the lease last until `end`, or for as long as is allowed. Failures are retried while the old lease lasts. */
+static int extend_until(const struct run *run, rl_lock *lock, int64_t end, rl_report *report)
+{
+    const rl_options *settings = servers_settings();
+    int64_t longest = (settings->max_ttl_ms ? settings->max_ttl_ms : RL_MAX_TTL_MS) - settings->lock_delay_ms;
+    int64_t expiry = now_ms() + rl_lock_remaining_ms(lock);
+    int rc;
+
+    if (expiry >= end)
+        return RL_OK;
+    atomic_store(&run->shared->held_until, expiry);
+    do {
+        int64_t ms = end - now_ms() > run->options->ttl_ms ? end - now_ms() : run->options->ttl_ms;
+        rc = rl_extend(lock, ms < longest ? ms : longest, report);
+    } while (pause_for_retry(run, rc, expiry - run->margin_ms));
+    return rc;
+}
+
+/* Cuts the lease so that it ends at `end`, and frees the handle. A failure only keeps the lock closed for longer. */
+static int shorten_to(const struct run *run, struct lease *lease, int64_t end, rl_report *report)
+{
+    int64_t left = rl_lock_remaining_ms(lease->lock) - run->margin_ms;
+    int64_t until = now_ms() + (left < RETRY_ERRORS_MS ? left : RETRY_ERRORS_MS);
+    rl_lock *lock = lease->lock;
+    char token[sizeof lease->outer.token];
+    int rc;
+
+    snprintf(token, sizeof token, "%s", rl_lock_token(lock));
+    for (bool first = true;; first = false) {
+        int64_t ms = end - now_ms();
+        rc = rl_release_after(lock, ms > 0 ? ms : 1, report);
+        if (rc == RL_LOST && !first) /* an earlier try has arrived after all, and the time is over */
+            return RL_OK;
+        if (!pause_for_retry(run, rc, until) ||
+            rl_lock_import(lease->client, run->name, strlen(run->name), token, lease->fence, &lock) != RL_OK)
+            return rc;
+    }
+}
+
 /* Keeps the lock closed for exactly this long. */
-static int leave(rl_lock *lock, int64_t ms, rl_report *report)
+static int leave(const struct run *run, struct lease *lease, int64_t ms, rl_report *report)
 {
     int64_t end = now_ms() + ms;
 
-    rl_lock_stop_renewing(lock);
-    int rc = rl_lock_remaining_ms(lock) >= ms ? RL_OK : rl_extend(lock, ms > RL_MIN_TTL_MS ? ms : RL_MIN_TTL_MS, report);
-    if (rc) {
-        rl_lock_free(lock);
-        return rc;
-    }
-    ms = end - now_ms();
-    return rl_release_after(lock, ms > 0 ? ms : 1, report);
+    rl_lock_stop_renewing(lease->lock);
+    int rc = extend_until(run, lease->lock, end, report);
+    if (!rc)
+        return shorten_to(run, lease, end, report);
+    rl_lock_free(lease->lock);
+    return rc;
 }
 
 bool lease_end(const struct run *run, struct lease *lease, int64_t keep_ms)
@@ -160,7 +231,7 @@ bool lease_end(const struct run *run, struct lease *lease, int64_t keep_ms)
     if (lease->election)
         rc = term_end(lease);
     else if (lease->lock)
-        rc = keep_ms > 0 ? leave(lease->lock, keep_ms, report) : rl_release_with(lease->lock, 0, report);
+        rc = keep_ms > 0 ? leave(run, lease, keep_ms, report) : rl_release_with(lease->lock, 0, report);
     rl_report_format(report, servers, sizeof servers);
     if (rc && rc != RL_LOST)
         say("%s: could not %s; the lock expires with its lease: %s", run->name,

@@ -3,10 +3,12 @@
 #include "commands.h"
 #include "options.h"
 #include "say.h"
+#include "wrap.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static const struct row {
     const char *name, *operands, *help;
@@ -55,15 +57,17 @@ static int help(const char *name)
     if (row) {
         printf("usage: redlatch %s %s\n\n%s.\n\nOptions:\n", row->name, row->operands, row->help);
         options_print(row->command);
-        puts("\nTIME is a duration such as 500ms, 30s, 5min or 1h30m; a bare number means seconds.");
+        puts("\nTIME is a duration such as 500ms, 30s or 1h30m; a bare number means seconds.");
         return 0;
     }
     if (name)
         return EXIT_USAGE;
     puts("usage: redlatch COMMAND [OPTION...] [ARGUMENT...]\n\nDistributed locks on Redis servers.\n\nCommands:");
-    for (size_t i = 0; i < COMMANDS; i++)
-        printf("  %-10s %s\n", commands[i].name, commands[i].help);
-    puts("\nSee 'redlatch help COMMAND' for a command's options, and redlatch(1) for the manual.");
+    for (size_t i = 0; i < COMMANDS; i++) {
+        printf("  %-10s ", commands[i].name);
+        print_wrapped(stdout, commands[i].help, 13, 13, terminal_columns(STDOUT_FILENO));
+    }
+    puts("\nSee 'redlatch help COMMAND' for its options, and redlatch(1) for the manual.\n'redlatch version' prints the version.");
     return 0;
 }
 
@@ -80,12 +84,18 @@ int main(int argc, char **argv)
     };
     const char *name = argc > 1 ? argv[1] : "";
 
+    if (!strcmp(name, "--help") || !strcmp(name, "-h"))
+        return help(argc > 2 ? argv[2] : NULL);
     if (!strcmp(name, "--version"))
         return puts(rl_version()) < 0;
-    if (!strcmp(name, "help") || !strcmp(name, "--help") || !strcmp(name, "-h"))
-        return help(argc > 2 ? argv[2] : NULL);
-    if (!*name)
-        return say("missing command; see 'redlatch help'"), EXIT_USAGE;
+    int leading = options_find_command(argc - 1, argv + 1), operand = leading + 2;
+    if (leading < 0)
+        return EXIT_USAGE;
+    if (!strcmp(argv[1], "version"))
+        return puts(rl_version()) < 0;
+    if (!strcmp(argv[1], "help"))
+        return help(operand < argc ? argv[operand] : NULL);
+    name = argv[1];
     const struct row *row = find(name);
     if (!row || !options_read(&options, row->command, argc - 1, argv + 1))
         return EXIT_USAGE;

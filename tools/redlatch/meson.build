@@ -1,5 +1,19 @@
 # SPDX-License-Identifier: MIT
 # The command line tool: a user of the public API like any other, but for the private entry in maintenance.h.
+
+# The installed tool finds its library relative to itself, so it needs no LD_LIBRARY_PATH, which cron does not set.
+tool_rpath = ''
+if want_shared and get_option('prefix') not in ['/', '/usr']
+  tool_rpath = get_option('prefix') / get_option('libdir')
+  if not fs.is_absolute(get_option('bindir')) and not fs.is_absolute(get_option('libdir'))
+    tool_rpath = '$ORIGIN'
+    foreach part : get_option('bindir').split('/')
+      tool_rpath += part in ['', '.'] ? '' : '/..'
+    endforeach
+    tool_rpath += '/' + get_option('libdir')
+  endif
+endif
+
 redlatch_tool = executable(
   'redlatch',
   'cancel.c',
@@ -11,6 +25,7 @@ redlatch_tool = executable(
   'escape.c',
   'find.c',
   'holders.c',
+  'inherit.c',
   'json.c',
   'keeper.c',
   'lease.c',
@@ -30,9 +45,11 @@ redlatch_tool = executable(
   'token.c',
   'tree.c',
   'trust.c',
+  'wrap.c',
   c_args: private_headers,
   dependencies: [redlatch_dep, threads_dep],
   install: true,
+  install_rpath: tool_rpath,
 )
 
 install_data('completions/redlatch.bash', rename: 'redlatch', install_dir: get_option('datadir') / 'bash-completion/completions')

@@ -3,6 +3,7 @@
 #include "options.h"
 
 #include "say.h"
+#include "wrap.h"
 
 #include <redlatch.h>
 
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum kind {
     SET,      /* no argument: the field becomes `low` */
@@ -39,6 +41,7 @@ struct row {
 
 static const struct row rows[] = {
     {'n', "no-wait", NULL, "fail rather than wait if the lock is held", RUN | LOCK, SET, AT(wait_ms), 0, 0},
+    {0, "nonblock", NULL, "same as --no-wait", RUN | LOCK, SET, AT(wait_ms), 0, 0},
     {'w', "wait", "TIME", "give up after TIME (default: forever)", RUN | LOCK | WAIT, PATIENCE, AT(wait_ms), 0, LONGEST},
     {0, "timeout", "TIME", "same as --wait", RUN | LOCK | WAIT, PATIENCE, AT(wait_ms), 0, LONGEST},
     {'t', "ttl", "TIME", "lease time, renewed while COMMAND runs (default: 30s)", RUN, DURATION, AT(ttl_ms), 2000, LONGEST},
@@ -97,6 +100,8 @@ static const struct row rows[] = {
     {0, "prefix", "TEXT", "key prefix (default: rl:)", ALL, TEXT, AT(prefix), 0, 0},
     {0, "trust", "all|auto|strict", "how to treat servers that may have lost locks (default: auto)", ALL, CHOICE, AT(trust),
      RL_TRUST_ALL, 0},
+    {0, "max-ttl", "TIME", "longest ttl of any client, and length of a grace period", ALL, DURATION, AT(max_ttl_ms), RL_MIN_TTL_MS,
+     LONGEST},
     {0, "node-timeout", "TIME", "timeout for each server (default: 1s)", ALL, DURATION, AT(node_timeout_ms), 1, 600000},
     {0, "proxy", NULL, "the URLs lead to a proxy such as twemproxy", ALL, SET, AT(proxy), 1, 0},
     {0, "address-map", "FROM=TO,...", "connect to TO where Sentinels or cluster nodes announce FROM", ALL, TEXT, AT(address_map), 0,
@@ -272,7 +277,10 @@ static bool unknown(const char *command, enum command mask, const char *argument
             words[count++] = rows[i].word;
     snprintf(word, sizeof word, "%.*s", (int)strcspn(argument, "="), argument);
     const char *nearest = strncmp(word, "--", 2) ? NULL : options_nearest(word + 2, words);
-    if (nearest && strcmp(nearest, word + 2) == 0)
+    if (!command)
+        say("unknown option '%s'; %s%s%s", word, nearest ? "did you mean '--" : "see 'redlatch help'", nearest ? nearest : "",
+            nearest ? "'?" : "");
+    else if (nearest && strcmp(nearest, word + 2) == 0)
         say("%s: option '%s' takes no value", command, word);
     else if (nearest)
         say("%s: unknown option '%s'; did you mean '--%s'?", command, word, nearest);
@@ -287,6 +295,41 @@ static const struct row *find(int found, enum command command)
         if ((rows[i].commands & command) && (found == 256 + (int)i || (found && found == rows[i].letter)))
             return &rows[i];
     return NULL;
+}
+
+/* How many arguments an option takes up, itself included; 0 if no command has it. One that has a value has it in all commands. */
+static int span_of(const char *argument)
+{
+    const struct row *row = NULL;
+
+    if (argument[1] == '-') {
+        size_t length = strcspn(argument + 2, "=");
+        for (row = rows; row < rows + ROWS; row++)
+            if (strlen(row->word) == length && !strncmp(row->word, argument + 2, length))
+                return row->argument && !argument[2 + length] ? 2 : 1;
+        return 0;
+    }
+    for (const char *letter = argument + 1; *letter && (row = find((unsigned char)*letter, ALL)); letter++)
+        if (row->argument)
+            return letter[1] ? 1 : 2;
+    return row ? 1 : 0;
+}
+
+int options_find_command(int argc, char **argv)
+{
+    int at = 0;
+
+    while (at < argc && *argv[at] == '-') {
+        if (!span_of(argv[at]))
+            return unknown(NULL, ALL, argv[at]), -1;
+        at += span_of(argv[at]);
+    }
+    if (at >= argc || !*argv[at])
+        return say("missing command; see 'redlatch help'"), -1;
+    char *name = argv[at];
+    memmove((void *)(argv + 1), (void *)argv, (size_t)at * sizeof *argv);
+    argv[0] = name;
+    return at;
 }
 
 /* "run -- nice sh" has lost its NAME, perhaps to an empty variable. "--" may come first only where the NAME is still certain. */
@@ -373,6 +416,7 @@ void options_print(enum command command)
             puts(row->field == AT(urls) ? "\nServer options:" : "\nTLS options, for rediss:// URLs:");
         snprintf(left, sizeof left, "%c%c --%s%s%s", row->letter ? '-' : ' ', row->letter ? row->letter : ' ', row->word,
                  row->argument ? " " : "", row->argument ? row->argument : "");
-        printf("  %-29s %s\n", left, row->help);
+        printf("  %-29s ", left);
+        print_wrapped(stdout, row->help, 32, 32, terminal_columns(STDOUT_FILENO));
     }
 }

@@ -27,7 +27,7 @@ struct options {
     enum command command;
     /* the servers */
     const char *urls, *urls_file, *config, *prefix, *value;
-    int64_t node_timeout_ms, trust, proxy; /* trust: enum rl_trust; 0 = not given */
+    int64_t node_timeout_ms, max_ttl_ms, trust, proxy; /* trust: enum rl_trust; 0 = not given */
     /* TLS */
     const char *address_map;
     const char *ca_file, *ca_dir, *cert_file, *key_file, *server_name;
@@ -55,6 +55,10 @@ enum leftover { LEFTOVER_LEAVE, LEFTOVER_WAIT, LEFTOVER_KILL };
 
 /* Reads the arguments of a command, argv[0] being its name. Returns false if they make no sense; then it has said so. */
 bool options_read(struct options *ret, enum command command, int argc, char **argv);
+
+/* Moves the command's name to argv[0], in front of the options that precede it. Returns how many arguments those take up, or -1
+ * after it has said that there is no command or that such an option is unknown. */
+int options_find_command(int argc, char **argv);
 
 /* Prints the options of a command for its help. */
 void options_print(enum command command);

@@ -11,6 +11,7 @@
 #ifndef TOOL_RUN_H
 #define TOOL_RUN_H
 
+#include "inherit.h"
 #include "options.h"
 #include "take.h"
 
@@ -21,8 +22,9 @@
 
 /* Memory that all three see. */
 struct shared {
-    _Atomic int64_t held_until; /* now_ms() at which the lease may end; 0 before there is one */
-    _Atomic int not_executed;   /* the command's exit status is ours: there is no such program */
+    _Atomic int64_t held_until;  /* now_ms() at which the lease may end; 0 before there is one */
+    _Atomic int not_executed;    /* the command's exit status is ours: there is no such program */
+    char settings[INHERIT_SIZE]; /* for the command's environment; the keeper writes it before the grant */
 };
 
 struct run {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* servers.c - builds the client's settings. Flags override the config file, and both override the environment. */
+/* servers.c - builds the client's settings. Flags override the config file, and both override the environment. If none of them
+ * names servers, the settings are those of an enclosing command, or else of REDLATCH_CONFIG. */
 #include "servers.h"
 
 #include "rotation.h"
@@ -9,8 +10,10 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static struct {
@@ -20,6 +23,9 @@ static struct {
     const char *source; /* of the URLs: a flag, a variable or a file */
     enum { FROM_TEXT, FROM_URL_FILE, FROM_CONFIG } kind;
     char *config_text, *url_text; /* RL_MAX_INPUT bytes each, or NULL */
+    const char *config;           /* the file that the options come from, or NULL */
+    struct inheritance inherited;
+    rl_options passed_on; /* the options without what only suits this command */
 } settings;
 
 static int64_t node_timeout_limit_ms; /* 0 = none */
@@ -64,6 +70,7 @@ static int read_config(const char *name, bool with_urls)
 
     settings.source = name;
     settings.kind = FROM_CONFIG;
+    settings.config = name;
     settings.config_text = malloc(RL_MAX_INPUT);
     if (settings.config_text)
         rc = rl_options_read_with(name, &settings.options, settings.config_text, RL_MAX_INPUT, with_urls ? &settings.urls : NULL,
@@ -80,6 +87,61 @@ static int read_url_file(const char *path)
     settings.urls = settings.url_text = malloc(RL_MAX_INPUT);
     return file_result(path, settings.url_text ? rl_urls_read(path, settings.url_text, RL_MAX_INPUT, &error) : RL_E_NO_MEMORY,
                        &error);
+}
+
+static int refuse_to_inherit(const char *why)
+{
+    say("no servers given, and the enclosing command's settings cannot be inherited: %s", why);
+    return EXIT_CONFIG;
+}
+
+/* The options are passed by value, so a file that has changed since can only change the URLs. */
+static int inherit(void)
+{
+    struct inheritance *from = &settings.inherited;
+    int code = 0;
+
+    if (from->config) {
+        code = read_config(from->config, true);
+    } else if (from->urls_file) {
+        code = read_url_file(from->urls_file);
+    } else {
+        settings.kind = FROM_TEXT;
+        settings.source = INHERIT_VARIABLE;
+        settings.urls = from->urls;
+    }
+    if (code || !settings.urls)
+        return refuse_to_inherit(from->refusal ? from->refusal : "its URLs cannot be read");
+    settings.config = NULL;
+    settings.options = from->options;
+    settings.options.tls = &from->tls;
+    return 0;
+}
+
+/* Nothing names the servers. An enclosing command comes before REDLATCH_CONFIG, unless that was changed under it. */
+static int read_fallback(void)
+{
+    static char copy[INHERIT_SIZE]; /* rotation_start keeps a path in it */
+    const char *config = path_from_environment("REDLATCH_CONFIG"), *text = getenv(INHERIT_VARIABLE);
+    struct inheritance *from = &settings.inherited;
+
+    if (text && *text) {
+        *from = (struct inheritance){.options = settings.options, .tls.size = sizeof from->tls};
+        if ((size_t)snprintf(copy, sizeof copy, "%s", text) >= sizeof copy || !inherit_decode(copy, from))
+            return refuse_to_inherit(INHERIT_VARIABLE " is damaged, or from a later version");
+        if (!config || !*config || (from->config_variable && strcmp(from->config_variable, getenv("REDLATCH_CONFIG")) == 0))
+            return inherit();
+    }
+    if (!config || !*config) {
+        say("no servers given; use --urls redis://HOST, --urls-file or --config, or set REDLATCH_URLS, REDLATCH_URLS_FILE or "
+            "REDLATCH_CONFIG");
+        return EXIT_CONFIG;
+    }
+    int code = read_config(config, true);
+    if (code || settings.urls)
+        return code;
+    say("%s: no urls in this file, which REDLATCH_CONFIG names; add the key", config);
+    return EXIT_CONFIG;
 }
 
 static int read_sources(const struct options *options)
@@ -99,10 +161,10 @@ static int read_sources(const struct options *options)
     settings.urls = options->urls ? options->urls : getenv("REDLATCH_URLS");
     if (settings.urls && (*settings.urls || options->urls))
         return 0;
-    if (options->config)
-        say("%s: no urls in this file; add the key, or use --urls, --urls-file or REDLATCH_URLS", options->config);
-    else
-        say("no servers given; use --urls redis://HOST, --urls-file or --config, or set REDLATCH_URLS or REDLATCH_URLS_FILE");
+    if (!options->config)
+        return read_fallback();
+    say("%s: no urls in this file%s; add the key, or use --urls, --urls-file or REDLATCH_URLS", options->config,
+        getenv(INHERIT_VARIABLE) ? ", and with --config nothing is inherited from the enclosing command" : "");
     return EXIT_CONFIG;
 }
 
@@ -137,10 +199,10 @@ static void apply_flags(const struct options *options)
         o->trust = RL_TRUST_ALL; /* they have no use for a canary, and so write none */
     if (options->vouch && o->trust <= RL_TRUST_ALL)
         o->trust = RL_TRUST_AUTO; /* or there would be nothing to vouch for */
-    if (node_timeout_limit_ms && o->node_timeout_ms > node_timeout_limit_ms)
-        o->node_timeout_ms = node_timeout_limit_ms;
     if (options->node_timeout_ms)
         o->node_timeout_ms = options->node_timeout_ms;
+    if (options->max_ttl_ms)
+        o->max_ttl_ms = options->max_ttl_ms;
     if (options->prefix)
         o->prefix = options->prefix;
     if (options->address_map)
@@ -148,6 +210,9 @@ static void apply_flags(const struct options *options)
     if (options->proxy)
         o->proxy = 1;
     apply_tls_flags(options);
+    settings.passed_on = *o;
+    if (node_timeout_limit_ms && !options->node_timeout_ms && o->node_timeout_ms > node_timeout_limit_ms)
+        o->node_timeout_ms = node_timeout_limit_ms;
 }
 
 static const char *file_at_fault(int fault)
@@ -196,7 +261,7 @@ static int new_client(const struct options *options, rl_client **ret_client)
     if (file)
         say("%s: %s", file, access(file, R_OK) != 0 ? strerror(errno) : why);
     else if (at == SIZE_MAX)
-        say("%s: %s", options->config ? options->config : "invalid settings", why);
+        say("%s: %s", settings.config ? settings.config : "invalid settings", why);
     else if (settings.kind == FROM_TEXT)
         say("%s, character %zu: %s", settings.source, at + 1, why);
     else
@@ -278,8 +343,59 @@ const char *servers_election_fault(const rl_election_options *election)
     return fault ? rl_strfault(fault) : NULL;
 }
 
-void servers_hide(void)
+/* The path of the URL file or config file. A config file's name is looked up as rl_options_read_with does it, because a nested command
+ * may have another HOME. */
+static const char *source_path(char path[PATH_MAX])
+{
+    const char *home = secure_getenv("HOME");
+
+    if (settings.kind != FROM_CONFIG || strchr(settings.source, '/'))
+        return settings.source;
+    if (!home || snprintf(path, PATH_MAX, "%s/.config/redlatch/%s.conf", home, settings.source) >= PATH_MAX ||
+        access(path, F_OK) != 0)
+        snprintf(path, PATH_MAX, "/etc/redlatch/%s.conf", settings.source);
+    return path;
+}
+
+/* A pipe is empty by now, and the name of a descriptor means something else in another process. */
+static bool can_be_read_again(const char *path)
+{
+    static const char *const descriptors[] = {"/dev/stdin", "/dev/fd/", "/proc/self/"};
+    struct stat info;
+
+    for (size_t i = 0; i < sizeof descriptors / sizeof *descriptors; i++)
+        if (strncmp(path, descriptors[i], strlen(descriptors[i])) == 0)
+            return false;
+    return stat(path, &info) == 0 && S_ISREG(info.st_mode);
+}
+
+void servers_describe(char ret[INHERIT_SIZE])
+{
+    struct inheritance to = {.config_variable = getenv("REDLATCH_CONFIG"), .options = settings.passed_on, .tls = settings.tls};
+    char buffer[PATH_MAX];
+    const char *path = settings.kind == FROM_TEXT ? NULL : source_path(buffer);
+
+    if (path && can_be_read_again(path))
+        *(settings.kind == FROM_CONFIG ? &to.config : &to.urls_file) = path;
+    else if (!has_password(settings.urls))
+        to.urls = settings.urls;
+    else
+        to.refusal = "its URLs have a password, which is passed on only in a regular file; give it --urls-file or --config";
+    inherit_encode(&to, ret);
+}
+
+bool servers_pass_on(const char *description)
 {
     if (has_password(getenv("REDLATCH_URLS")))
         unsetenv("REDLATCH_URLS");
+    return setenv(INHERIT_VARIABLE, description, 1) == 0;
+}
+
+void servers_hide(void)
+{
+    static char description[INHERIT_SIZE];
+
+    servers_describe(description);
+    if (!servers_pass_on(description))
+        unsetenv(INHERIT_VARIABLE);
 }

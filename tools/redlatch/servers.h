@@ -3,6 +3,7 @@
 #ifndef TOOL_SERVERS_H
 #define TOOL_SERVERS_H
 
+#include "inherit.h"
 #include "options.h"
 
 #include <redlatch_election.h>
@@ -27,7 +28,14 @@ const char *servers_urls(void); /* as they were given, with passwords */
 const char *servers_name_fault(const char *name);
 const char *servers_election_fault(const rl_election_options *election);
 
-/* Takes REDLATCH_URLS out of the environment if there is a password in it. */
+/* Describes the client's settings for nested commands, without a password. */
+void servers_describe(char ret[INHERIT_SIZE]);
+
+/* Prepares the environment of a command: adds such a description, and removes REDLATCH_URLS if there is a password in it. Returns false
+ * if out of memory. */
+bool servers_pass_on(const char *description);
+
+/* Does both, where the process that has the client starts the command. */
 void servers_hide(void);
 
 #endif

@@ -2,6 +2,7 @@
 /* status.c - `redlatch status`, `wait` and `break`: they look at locks, and take none. */
 #include "cause.h"
 #include "commands.h"
+#include "enclosing.h"
 #include "escape.h"
 #include "find.h"
 #include "holders.h"
@@ -405,7 +406,7 @@ static int show(const struct options *options, rl_client *client, const char *na
     if (look.all.error)
         say("%.*s: holders may be missing: %s", (int)length, name, rl_strstatus(look.all.error));
     holders_free(&look.all);
-    return rc == RL_BUSY ? HELD : rc == RL_OK ? FREE : EXIT_UNAVAILABLE;
+    return rc == RL_BUSY ? HELD : rc == RL_OK ? FREE : rc == RL_E_AUTH && !options->all ? EXIT_REFUSED : EXIT_UNAVAILABLE;
 }
 
 /* 0 if there is one, 1 if there is none, or what is wrong. */
@@ -495,6 +496,8 @@ int wait_command(struct options *options)
         return code;
     if (rl_report_new(&report))
         return EXIT_SYSTEM;
+    if (options->wait_ms)
+        enclosing_warn_of_wait(client, name);
     while (look_at(client, name, report, &look) != RL_OK && is_worth_waiting(&look, answered, retry_until) && now_ms() < end) {
         int64_t left = end - now_ms(), pause = pause_ms / 2 + rand() % (pause_ms / 2);
         answered = answered || look.rc == RL_BUSY;

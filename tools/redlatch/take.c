@@ -196,14 +196,17 @@ static struct refusal refuse(const struct options *options, const char *name, in
     return refusal;
 }
 
-/* The library's counter would miss this, because a plain SET is refused without the holder's time (D8). */
-static void warn_of_mixed_ttls(const rl_request *request, const struct holder *holder)
+/* The library's counter would miss this, because a plain SET is refused without the holder's time (D8). A holder that runs the same
+ * command line may have as much left as --at-least. */
+static void warn_of_mixed_ttls(const struct options *options, const rl_request *request, const struct holder *holder)
 {
     const rl_options *settings = servers_settings();
+    int64_t own_ms = options->at_least_ms > request->ttl_ms ? options->at_least_ms : request->ttl_ms;
 
     if (!settings->max_ttl_ms && settings->trust != RL_TRUST_ALL && holder->servers &&
-        holder->left_ms > request->ttl_ms + settings->lock_delay_ms)
-        say("%s: warning: its holder has a longer ttl; set max_ttl on all clients, or a server's restart can give it two holders",
+        holder->left_ms > own_ms + settings->lock_delay_ms)
+        say("%s: warning: its holder has a longer ttl; set --max-ttl (max_ttl_ms) on all clients, or a server's restart can give "
+            "it two holders",
             (const char *)request->name);
 }
 
@@ -226,7 +229,9 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
     if (!rc) /* once without waiting, to learn who holds it and whether the servers work at all */
         rc = acquire(client, request, 0, report, ret_lock, &holder);
     if (rc == RL_BUSY)
-        warn_of_mixed_ttls(request, &holder);
+        warn_of_mixed_ttls(options, request, &holder);
+    if (rc == RL_BUSY && options->wait_ms && !nested.blocked && enclosing_leads(&holder, name))
+        enclosing_warn_of_wait(client, name);
     bool failing = (rc == RL_E_NO_QUORUM || rc == RL_E_TOO_SLOW) && !cause_is_permanent(report);
     if (failing && options->wait_ms == RL_FOREVER) {
         rc = acquire(client, request, RETRY_ERRORS_MS, report, ret_lock, &holder);

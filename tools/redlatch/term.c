@@ -73,6 +73,7 @@ int term_take(const struct run *run, struct lease *lease)
     options.value_len = options.value ? strlen(options.value) : 0;
     options.handicap_ms = run->options->handicap_ms;
     options.lease_ms = run->options->ttl_ms;
+    enclosing_warn_of_wait(lease->client, run->name);
     int rc = rl_election_new(lease->client, &options, &lease->election);
     if (rc == RL_E_INVALID && !servers_name_fault(run->name) && servers_election_fault(&options))
         return say("%s: %s", run->name, servers_election_fault(&options)), EXIT_USAGE;

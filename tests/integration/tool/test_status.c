@@ -16,6 +16,9 @@ static void shows_the_holder(void **state)
     says("", "status", "-q", "nobody");
     ts_equal(run_tool("status", "--urls", "unix:///no/such/socket", "job"), 69);
     ts_equal(run_tool("status"), 64);
+    char url[96];
+    snprintf(url, sizeof url, "REDLATCH_URLS=redis://nobody:wrong@%s", strstr(ts_server_url(server), "://") + 3);
+    ts_equal(run_with((const char *[]){"env", url, TOOL, "status", "job", NULL}), 77);
     ts_del(server, "rl:job");
 }
 

@@ -8,6 +8,8 @@ cd "$(dirname "$0")/../../.."
 export LC_ALL=C.UTF-8 PATH=${tool%/*}:$PATH
 page=docs/man/redlatch.1
 failed=0
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 
 complain() {
     echo "$*"
@@ -31,8 +33,8 @@ complete_words() {
 
 commands=$(redlatch help | sed -nE 's/^  ([a-z-]+) .*/\1/p')
 [ "$(wc -w <<<"$commands")" -ge 7 ] || complain "only these commands were found: $commands"
-diff <(printf '%s\n' help "$commands" | sort) <(complete_words redlatch '') || complain 'the commands of the help (<) and of bash (>) differ'
-diff <(printf '%s\n' help "$commands" | sort) <(sed -n '/^\.Sh SYNOPSIS/,/^\.Sh DESC/s/^\.Cm //p' "$page" | sort -u) ||
+diff <(printf '%s\n' help version "$commands" | sort) <(complete_words redlatch '') || complain 'the commands of the help (<) and of bash (>) differ'
+diff <(printf '%s\n' help version "$commands" | sort) <(sed -n '/^\.Sh SYNOPSIS/,/^\.Sh DESC/s/^\.Cm //p' "$page" | sort -u) ||
     complain 'the commands of the help (<) and of the synopsis (>) differ'
 for command in $commands; do
     options "$command" >/dev/null
@@ -42,8 +44,33 @@ for command in $commands; do
         complain "$command: the options of the help (<) and of bash (>) differ"
 done
 
+# Each line: what is typed, and what is offered for it.
+export HOME=$work
+mkdir -p "$HOME/.config/redlatch" "$HOME/certs"
+touch "$HOME/.config/redlatch/zz-prod.conf" "$HOME/certs.pem"
+values="run --trust |all auto strict
+run --leftover k|kill
+elect -s US|USR1 USR2
+status --config zz|zz-prod
+doctor --ca-file $HOME/certs.|$HOME/certs.pem
+run -t |
+--trust s|strict
+-v --prefix status ru|run
+--prefix run status --js|--json
+help doc|doctor"
+while IFS='|' read -r typed offered; do
+    read -ra words <<<"$typed"
+    [[ $typed != *' ' ]] || words+=('')
+    [ "$(complete_words redlatch "${words[@]}" | xargs)" = "$offered" ] || complain "bash does not offer '$offered' for '$typed'"
+    command -v fish >/dev/null || continue
+    # shellcheck disable=SC2016 # expanded by fish
+    [ "$(fish --no-config -c 'source tools/redlatch/completions/redlatch.fish; complete -C "redlatch $argv"' -- "$typed" |
+        cut -f 1 | grep -- "^${words[-1]}" | sort | xargs)" = "$offered" ] || complain "fish does not offer '$offered' for '$typed'"
+done <<<"$values"
+[ "$(complete_words redlatch run --trust = s)" = strict ] || complain 'bash does not complete a value after ='
+
 if command -v fish >/dev/null; then
-    diff <(printf '%s\n' "$commands" | sort) \
+    diff <(printf '%s\n' help version "$commands" | sort) \
         <(fish --no-config -c 'source tools/redlatch/completions/redlatch.fish; complete -C "redlatch "' | cut -f 1 | sort) ||
         complain 'the commands of the help (<) and of fish (>) differ'
     diff <(options run | grep -- --) \

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: MIT */
+/* test_unattended.c - the tool in cron jobs and scripts: --at-least, where the settings come from, and nested commands. */
+#include "tool.h"
+
+/* Runs a bash script in an empty directory. In it, `redlatch` is the tool, `cli` is redis-cli, and $URL names the server; no variable of
+ * the tool does. */
+static void script_prints(const char *script, const char *expected)
+{
+    static const char frame[] = "export URL=$2 PORT=${2##*:} PATH=${1%/*}:$PATH HOME=$3; unset REDLATCH_URLS; cd $3\n"
+                                "cli() { redis-cli -p $PORT \"$@\"; }; export -f cli; eval \"$0\"";
+    char directory[64];
+
+    ts_make_dir(directory, sizeof directory);
+    output_of((const char *[]){"bash", "-c", frame, script, TOOL, ts_server_url(server), directory, NULL});
+    ts_check(strcmp(output, expected) == 0, "printed:\n%s\ninstead of:\n%s", output, expected);
+}
+
+/* ---- --at-least ---- */
+
+static bool has_refused_twice(void *unused)
+{
+    const char *count = strstr(ts_command(server, "INFO errorstats"), "errorstat_NOREPLICAS:count=");
+
+    (void)unused;
+    return count && strtol(strchr(count, '=') + 1, NULL, 10) >= 2;
+}
+
+/* Returns once the job has ended, and the server has refused to change its lease. */
+static struct tool job_that_ends_in_an_outage(const char *name, const char *ttl)
+{
+    ts_command(server, "CONFIG RESETSTAT");
+    struct tool job = start("run", "-t", ttl, "--at-least", "1h", name, "redis-cli", "-u", ts_server_url(server), "config", "set",
+                            "min-replicas-to-write", "1");
+    ts_check(ts_eventually(SOON, has_refused_twice, NULL), "it does not try again");
+    return job;
+}
+
+static void at_least_outlasts_an_outage(void **state)
+{
+    static const char *const ttls[] = {"5m", "9h"}; /* to be extended, and to be cut */
+    (void)state;
+
+    for (size_t i = 0; i < 2; i++) {
+        struct tool job = job_that_ends_in_an_outage("daily", ttls[i]);
+        ts_command(server, "CONFIG SET min-replicas-to-write 0");
+        ts_equal(end_of(&job), 0);
+        ts_between(ts_pttl(server, "rl:daily"), 3400000, 3600000);
+        ts_del(server, "rl:daily");
+    }
+}
+
+static void at_least_gives_up_with_the_lease_or_a_signal(void **state)
+{
+    (void)state;
+    for (int signaled = 0; signaled < 2; signaled++) {
+        struct tool job = job_that_ends_in_an_outage("hourly", signaled ? "30m" : "4s");
+        if (signaled)
+            kill(job.child.pid, SIGTERM);
+        await_text(&job, "hourly: could not ");
+        ts_equal(end_of(&job), 0);
+        ts_command(server, "CONFIG SET min-replicas-to-write 0");
+        ts_del(server, "rl:hourly");
+    }
+}
+
+static void at_least_stops_at_max_ttl(void **state)
+{
+    (void)state;
+    script_prints(
+        "printf 'urls = %s\\nlock_delay = 1m\\n' $URL >conf\n"
+        "job() { redlatch run --config ./conf -n -E 0 --max-ttl 10m --at-least 1h capped echo ran; }; job; job",
+        "redlatch: capped: warning: --at-least is above max_ttl, so the lock is kept for at most 600 s after the command\n"
+        "ran\n");
+    ts_between(ts_pttl(server, "rl:capped"), 500000, 600000);
+}
+
+static void a_skipped_job_is_silent(void **state)
+{
+    (void)state;
+    says("ran\n", "run", "-n", "--exit-busy", "0", "--at-least", "10m", "report", "echo", "ran");
+    says("", "run", "-n", "--exit-busy", "0", "--at-least", "10m", "report", "echo", "ran");
+    output_of((const char *[]){TOOL, "run", "-n", "--at-least", "1m", "report", "true", NULL});
+    ts_check(strstr(output, "set --max-ttl"), "%s", output);
+}
+
+/* ---- Settings ---- */
+
+static void the_config_variable_comes_last(void **state)
+{
+    (void)state;
+    script_prints("printf 'urls = %s\\nprefix = var:\\n' $URL >conf; echo $URL >urls; echo 'prefix = own:' >bare\n"
+                  "export REDLATCH_CONFIG=./conf\n"
+                  "key() { redlatch run \"$@\" last redis-cli -p $PORT keys '*:last'; }\n"
+                  "key; REDLATCH_URLS= key; REDLATCH_CONFIG=$'\"./conf\"\\r' key\n"
+                  "key --urls $URL; key --urls-file urls; REDLATCH_URLS=$URL key; REDLATCH_URLS_FILE=urls key\n"
+                  "REDLATCH_CONFIG=./bare key; echo $?",
+                  "var:last\nvar:last\nvar:last\nrl:last\nrl:last\nrl:last\nrl:last\n"
+                  "redlatch: ./bare: no urls in this file, which REDLATCH_CONFIG names; add the key\n78\n");
+}
+
+#define INNER_KEY "inner='cd /; HOME=/ redlatch run $FLAGS in redis-cli -p $PORT keys \"*:in\"'\n"
+
+static void nested_commands_inherit(void **state)
+{
+    (void)state;
+    script_prints(INNER_KEY "mkdir -p .config/redlatch; printf 'urls = %s\\nprefix = named:\\n' $URL >.config/redlatch/app.conf\n"
+                            "printf 'urls = %s\\nprefix = file:\\n' $URL >conf; echo $URL >urls\n"
+                            "redlatch run --urls $URL --prefix 'a \\x41=:' -c out \"$inner\"\n"
+                            "redlatch run --config app -c out \"$inner\"\n"
+                            "redlatch elect --urls-file urls --prefix led: out redlatch run -c mid \"$inner\"\n"
+                            "redlatch run --config <(cat conf) -c out \"$inner\"\n"
+                            "FLAGS='--prefix own:' redlatch run --config ./conf -c out \"$inner\"\n"
+                            "REDLATCH_CONFIG=app redlatch run --prefix flag: -c out \"$inner\"\n"
+                            "REDLATCH_CONFIG=app redlatch run -c out \"export REDLATCH_CONFIG=$PWD/conf; $inner\"\n"
+                            "redlatch run --config ./conf -c out \"sed -i s/file:/edited:/ conf; $inner\"\n"
+                            "redlatch run --config app out redlatch run -n --reenter out echo re-entered",
+                  "a \\x41=:in\nnamed:in\nled:in\nfile:in\nown:in\nflag:in\nfile:in\nfile:in\nre-entered\n");
+}
+
+/* The keys come from the parser's table, so one that is added there and not passed on fails this test. */
+static void every_config_key_is_inherited(void **state)
+{
+    (void)state;
+    script_prints(
+        "keys=$(sed -nE 's/^    \\{(OPTION|TLS)\\(([a-z_]+)\\).*/\\2/p' " PACKAGING "/../lib/*/config.c)\n"
+        "[ $(wc -w <<<$keys) -ge 29 ] || echo too few keys\n"
+        "for key in $keys; do grep -q \"{[A-Z]*($key),\" " PACKAGING "/../tools/redlatch/inherit.c || echo $key; done\n"
+        "printf 'urls = %s\\ndrift_ppm = 20000\\nlock_delay = 1s\\nverify = full\\nserver_name = n\\n' $URL >conf\n"
+        "redlatch run --config ./conf --max-ttl 1m -c out \\\n"
+        "    'echo $REDLATCH_SETTINGS >a; redlatch run in printenv REDLATCH_SETTINGS | xargs >b; redlatch lock -t 2m long' \\\n"
+        "    2>/dev/null; echo $?; cmp a b; tr ' ' '\\n' <b | grep -E 'drift|delay|require|server_name'",
+        "64\ndrift_ppm=20000\nlock_delay_ms=1000\nrequire_verify=1\nserver_name=n\n");
+}
+
+static void trust_is_inherited(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+    (void)state;
+
+    ts_equal(run_tool("run", "--urls", ts_server_url(own), "first", "true"), 0);
+    ts_command(own, "SAVE");
+    ts_server_restart(own);
+    ts_equal(run_tool("run", "-n", "--urls", ts_server_url(own), "in", "true"), 75);
+    ts_equal(run_tool("run", "--urls", ts_server_url(own), "--trust", "all", "out", "env", "-u", "REDLATCH_URLS", TOOL, "run", "-n",
+                      "in", "true"),
+             0);
+    ts_server_stop(own);
+}
+
+static void no_password_is_put_into_the_environment(void **state)
+{
+    (void)state;
+    ts_command(server, "ACL SETUSER nested on >hush ~* &* +@all");
+    script_prints(
+        "url=redis://nested:hush@127.0.0.1:$PORT; echo $url >urls; echo urls = $url >conf\n"
+        "try() { redlatch run \"$@\" -c out 'env | grep hush; redlatch run in true 2>err; echo $? $(grep -c password err)'; }\n"
+        "try --urls-file urls; try --config ./conf\n"
+        "REDLATCH_URLS=$url try; try --urls-file <(cat urls); try --config /dev/stdin <conf\n"
+        "redlatch run --urls-file urls -c out 'rm urls; redlatch status in 2>/dev/null; echo $?'\n"
+        "for bad in new_key=1 quorum=x quorum=-1 prefix; do\n"
+        "    REDLATCH_SETTINGS=\"urls=$URL $bad\" redlatch status in 2>&1 | grep -c damaged; done",
+        "0 0\n0 0\n78 1\n78 1\n78 1\n78\n1\n1\n1\n1\n");
+}
+
+static void given_servers_keep_their_keys(void **state)
+{
+    (void)state;
+    script_prints("export REDLATCH_URLS=$URL\n"
+                  "redlatch run --prefix app: job redlatch run --reenter job redis-cli -p $PORT exists rl:job 2>&1 | cut -c -56\n"
+                  "redlatch run --prefix app: job redlatch run --reenter other true",
+                  "redlatch: job: warning: --reenter takes a different lock\n1\n");
+}
+
+/* ---- Waiting for oneself ---- */
+
+static void a_wait_for_an_enclosing_command_warns(void **state)
+{
+    static const char *const cases[][2] = {
+        {"run", "wait 'a b'"},
+        {"run --shared", "wait 'a b'"},
+        {"run", "elect 'a b' true"},
+        {"elect", "wait 'a b'"},
+        {"elect", "run 'a b' true"},
+        {"elect", "lock -t 1m 'a b'"},
+        {"elect --label 'x: y'", "elect 'a b' true"},
+    };
+    (void)state;
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char script[128];
+        snprintf(script, sizeof script, "exec \"$0\" %s 'a b' \"$0\" %s", cases[i][0], cases[i][1]);
+        struct tool tool = start_program("sh", "-c", script, TOOL);
+        await_text(&tool, "a b: warning: held by an enclosing redlatch");
+        kill(tool.child.pid, SIGTERM);
+        ts_equal(end_of(&tool), -SIGTERM); /* it was still waiting */
+    }
+}
+
+static void a_wait_for_others_does_not_warn(void **state)
+{
+    (void)state;
+    script_prints("export REDLATCH_URLS=$URL; redlatch lock -t 10m --label other theirs >/dev/null\n"
+                  "for outer in run elect; do for inner in 'wait -w 50ms theirs' 'run -w 50ms theirs true'; do\n"
+                  "    redlatch $outer --prefix p: theirs redlatch $inner 2>err; echo $? $(grep -c enclosing err); done; done",
+                  "75 0\n75 0\n75 0\n75 0\n");
+}
+
+/* ---- The command line ---- */
+
+static void options_may_precede_the_command(void **state)
+{
+    (void)state;
+    script_prints(
+        "[ $(redlatch version) = $(redlatch --version) ] || echo versions differ\n"
+        "redlatch --urls $URL --prefix run -qt 1m --label=me -nE9 lock early >/dev/null; cli get runearly | cut -d: -f2\n"
+        "redlatch --urls $URL --prefix run run -q --nonblock early true; echo $?\n"
+        "redlatch -v help wait | head -1 | cut -c -20; redlatch --ulrs $URL status; redlatch --urls $URL; redlatch --urls; echo $?",
+        "me\n75\nusage: redlatch wait\nredlatch: unknown option '--ulrs'; did you mean '--urls'?\n"
+        "redlatch: missing command; see 'redlatch help'\nredlatch: missing command; see 'redlatch help'\n64\n");
+}
+
+TOOL_MAIN(3, "unattended", ts_test(at_least_outlasts_an_outage), ts_test(at_least_gives_up_with_the_lease_or_a_signal),
+          ts_test(at_least_stops_at_max_ttl), ts_test(a_skipped_job_is_silent), ts_test(the_config_variable_comes_last),
+          ts_test(nested_commands_inherit), ts_test(every_config_key_is_inherited), ts_test(trust_is_inherited),
+          ts_test(no_password_is_put_into_the_environment), ts_test(given_servers_keep_their_keys),
+          ts_test(a_wait_for_an_enclosing_command_warns), ts_test(a_wait_for_others_does_not_warn),
+          ts_test(options_may_precede_the_command))
