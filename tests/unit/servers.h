@@ -368,6 +368,7 @@ static inline void serve_request(struct server *s, struct conn *c, const ts_word
         [RLI_SCRIPT_RAISE] = "RAISE",
         [RLI_SCRIPT_PROCLAIM] = "PROCLAIM",
         [RLI_SCRIPT_LEADER] = "LEADER",
+        [RLI_SCRIPT_EDGES] = "EDGES",
         [RLI_SCRIPTS] = "SET",
     };
     struct asked a = take_apart(w);

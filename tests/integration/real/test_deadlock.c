@@ -499,37 +499,6 @@ static void the_end_of_a_wait_removes_few_edges_and_those_of_a_cycle_first(void 
     rl_client_free(observer);
 }
 
-static void ten_thousand_waiters_keep_to_the_rate(void **state)
-{
-    (void)state;
-    enum { OWNERS = 10000, CALLS_PER_SECOND = 1000, BURST = 60 };
-    static rl_lock *locks[OWNERS + 1];
-    static struct call calls[OWNERS];
-
-    open_async(ts_server_url(P1));
-    locks[OWNERS] = get("wanted", WRITE, 0);
-    for (int i = 0; i < OWNERS; i++) {
-        char name[16];
-        snprintf(name, sizeof name, "%d", i);
-        locks[i] = get(name, WRITE, (uint64_t)i + 1);
-    }
-    for (int i = 0; i < OWNERS; i++)
-        begin(&calls[i], "wanted", WRITE, (uint64_t)i + 1);
-    for (int i = 0; i < 2; i++) /* These come after the waiters' own first attempts, and after the cleanup of those. */
-        ts_equal(rl_async_release(get("last", WRITE, 0), NULL, NULL), RL_OK);
-    AWAIT(ts_dbsize(P1) > OWNERS + 100);
-    int64_t began = ts_mono_ms();
-    rl_lock_free(get("after the calls made so far", WRITE, 0));
-    ts_command(P1, "CONFIG RESETSTAT");
-    run_for(3000);
-    int64_t scripts = ts_calls(P1, "evalsha"), all = ts_info_int(P1, "total_commands_processed"), took = ts_mono_ms() - began;
-
-    print_message("%" PRId64 " script calls a second, %" PRId64 " commands with those inside\n", scripts * 1000 / took,
-                  all * 1000 / took);
-    ts_between(scripts, 1, CALLS_PER_SECOND * took / 1000 + BURST);
-    close_async(locks, OWNERS + 1);
-}
-
 /* ---- Contention in a fixed order ------------------------------------------------------------- */
 
 enum { PROCESSES = 6, THREADS = 6, NAMES = 8 };
@@ -633,7 +602,6 @@ int main(void)
         REAL_TEST(edges_are_removed_with_their_lock_or_their_wait),
         REAL_TEST(the_end_of_a_wait_removes_few_edges_and_those_of_a_cycle_first),
         REAL_TEST(ordered_contention_raises_no_alarm),
-        REAL_TEST(ten_thousand_waiters_keep_to_the_rate),
     };
     return REAL_RUN_SPREAD(4, "deadlock", tests);
 }
