@@ -78,6 +78,12 @@ bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant 
     return true;
 }
 
+bool rli_node_is_same_server(const struct rli_node *a, const struct rli_node *b)
+{
+    return a->state == RLI_NODE_READY && b->state == RLI_NODE_READY && *a->trust.run && strcmp(a->trust.run, b->trust.run) == 0 &&
+           rli_canary_same_origin(&a->trust.canary, &b->trust.canary);
+}
+
 bool rli_node_defers(const struct rli_node *node, enum rli_intent intent, rli_span life, rli_instant now)
 {
     if (intent < RLI_INTENT_EXTEND || node->state != RLI_NODE_READY || node->trust.blind)

@@ -430,8 +430,11 @@ void rli_node_failed(struct rli_node *node, int sys_errno, rli_instant now)
         return;
     note_address_failure(node, rli_node_step(node), sys_errno, unsecured ? RLI_NO_TLS_ANSWER : NULL);
     if (node->conn.forbidden)
-        rli_node_note_failure(node, RL_NODE_UNREACHABLE, EPERM,
-                              "a remote server has announced a loopback, link-local or multicast address");
+        rli_node_note_failure(
+            node, RL_NODE_UNREACHABLE, EPERM,
+            rli_is_machine_name(node->url->host)
+                ? "on this machine the name resolves to a loopback, link-local or multicast address: check /etc/hosts"
+                : "a remote server has announced a loopback, link-local or multicast address");
     if (node->state == RLI_NODE_RESOLVING)
         rli_node_give_up_connecting(node, now);
     else

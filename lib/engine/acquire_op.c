@@ -183,6 +183,29 @@ static void prepare_request(struct rli_op *op, struct rli_actions *a, rli_instan
         rli_queue_line_up(op);
 }
 
+static void note_duplicate(struct rli_op *op, uint32_t node)
+{
+    static const char words[] = "the same server as another of these URLs";
+    struct rli_answer answer = rli_answer_lost(RL_NODE_ERROR, 0);
+
+    answer.text = words;
+    answer.text_len = sizeof words - 1;
+    rli_op_note(op, node, &answer);
+}
+
+/* A server in its grace period is not asked, so only the handshakes can show that two URLs lead to it (S2.9). */
+RLI_COLD static void compare_servers(struct rli_op *op, uint32_t node)
+{
+    const struct rli_voter *voters = op->engine->voters;
+
+    for (uint32_t i = 0; op->machine.acquire.state == RLI_ACQUIRE_VOTING && i < op->engine->env->terms.nodes; i++)
+        if (i != node && rli_node_is_same_server(rli_route(&voters[node], op->lock), rli_route(&voters[i], op->lock))) {
+            op->machine.acquire.duplicates.found = true;
+            note_duplicate(op, node);
+            note_duplicate(op, i);
+        }
+}
+
 RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_input *in, struct rli_actions *out)
 {
     if (may_need_a_queue(op, in))
@@ -191,6 +214,8 @@ RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_
         rli_backlog_describe(op, in, now);
     if (op->grace && in->event == RLI_RESUME) /* The time that the caller's own loop kept it from the servers is not lost. */
         op->machine.acquire.attempt.deadline = rli_add(op->machine.acquire.attempt.deadline, op->grace);
+    if (in->event == RLI_VOTE && in->answer->outcome == RL_NODE_GRACE)
+        compare_servers(op, in->node);
     in->late_answers = op->engine->env->late_answers;
     rli_acquire_step(&op->machine.acquire, now, in, out);
     if (!out->finished || out->status != RL_OK)
@@ -252,16 +277,6 @@ static bool is_duplicate(const struct rli_op *op, uint32_t node, int outcome)
 
     return (d->testing && d->suspects & rli_bit(node) && outcome == RL_NODE_YES) ||
            ((vote == RL_NODE_YES || vote == RL_NODE_PENDING) && outcome == RL_NODE_ABSENT && d->found);
-}
-
-static void note_duplicate(struct rli_op *op, uint32_t node)
-{
-    static const char words[] = "the same server as another of these URLs";
-    struct rli_answer answer = rli_answer_lost(RL_NODE_ERROR, 0);
-
-    answer.text = words;
-    answer.text_len = sizeof words - 1;
-    rli_op_note(op, node, &answer);
 }
 
 /* Adds to the report what only the release script can tell, unless another attempt has begun since. */

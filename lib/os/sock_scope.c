@@ -62,14 +62,17 @@ static bool same_first_label(const char *a, const char *b)
     return length == strcspn(b, ".") && strncasecmp(a, b, length) == 0;
 }
 
+bool rli_is_machine_name(const char *host)
+{
+    return !same_first_label(host, "localhost") && !rli_address_numeric(host, 1, &(struct rli_address){0});
+}
+
 bool rli_is_own_name(const char *host, const struct rli_address *address, bool listed)
 {
     struct sockaddr_in peer;
     char own[256] = "";
 
-    /* These mean another machine to the source than to the client. */
-    if (rli_address_scope(address) != RLI_SCOPE_HOST || same_first_label(host, "localhost") ||
-        rli_address_numeric(host, 1, &(struct rli_address){0}))
+    if (rli_address_scope(address) != RLI_SCOPE_HOST || !rli_is_machine_name(host))
         return false;
     memcpy(&peer, address->bytes, sizeof peer);
     return listed || (peer.sin_family == AF_INET && memcmp(&peer.sin_addr, "\x7f\0\1\1", 4) == 0 &&

@@ -23,6 +23,9 @@ enum rli_scope rli_address_scope(const struct rli_address *address);
  * link-local address is accepted only from a source in the same scope. */
 bool rli_scope_allows(enum rli_scope source_scope, const struct rli_address *announced);
 
+/* False for an address and for "localhost": if those are loopback, they mean another machine to the source than to the client. */
+bool rli_is_machine_name(const char *host);
+
 /* May `host` be at this loopback address although a remote source has announced it? That holds for this machine's own name, which
  * Debian maps to 127.0.1.1. If the user has `listed` the name, any loopback address will do. This function asks for the host name. */
 bool rli_is_own_name(const char *host, const struct rli_address *address, bool listed);

@@ -608,6 +608,66 @@ static void an_attempt_finds_two_names_of_one_server(void **state)
     rl_report_free(report);
 }
 
+static int try_with_trust(const char *urls, uint32_t trust, int64_t wait_ms, rl_report *report)
+{
+    rl_options options = options_with(SOON, SOON);
+    rl_request request;
+    rl_lock *lock;
+
+    options.trust = trust;
+    rl_client *client = client_with(urls, &options);
+    rl_request_init(&request);
+    request.name = "twin";
+    request.name_len = 4;
+    request.ttl_ms = 100 * (int64_t)LONG;
+    request.wait_ms = wait_ms;
+    int status = rl_acquire_with(client, &request, report, &lock);
+    if (status == RL_OK)
+        ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+    return status;
+}
+
+/* A server in its grace period is not asked for the lock. Under auto, one that was new for one URL is not so for two. */
+static void a_grace_period_does_not_hide_two_names_of_one_server(void **state)
+{
+    (void)state;
+    rl_report *report = new_report();
+    char urls[256];
+
+    for (int i = 0; i < 8; i++) {
+        uint32_t trust = i & 1 ? RL_TRUST_STRICT : RL_TRUST_AUTO;
+
+        ts_command(P1, "FLUSHALL");
+        if (trust == RL_TRUST_AUTO)
+            ts_equal(try_with_trust(ts_server_url(P1), trust, 0, NULL), RL_OK);
+        snprintf(urls, sizeof urls, "%s,redis://localhost:%d%s", ts_server_url(P1), ts_server_port(P1),
+                 i & 4 ? ",redis://127.0.0.1:1" : "");
+        ts_equal(try_with_trust(urls, trust, i & 2 ? LONG : 0, report), RL_E_UNSUPPORTED);
+        check_said(report, 0, RL_NODE_ERROR, "same server");
+        check_said(report, 1, RL_NODE_ERROR, "same server");
+    }
+    rl_report_free(report);
+}
+
+/* Without INFO, a client accepts the canary that a server has got from another one's backup. */
+static void a_copied_canary_does_not_make_two_servers_one(void **state)
+{
+    (void)state;
+    char urls[256], canary[200];
+
+    ts_equal(try_with_trust(ts_server_url(P1), RL_TRUST_STRICT, 0, NULL), RL_BUSY);
+    snprintf(canary, sizeof canary, "%s", ts_command(P1, "GET rl:redlatch-trust"));
+    ts_set_px(P2, "rl:redlatch-trust", canary, 100 * (int64_t)LONG);
+    ts_command(P1, "ACL SETUSER default -info");
+    ts_command(P2, "ACL SETUSER default -info");
+    snprintf(urls, sizeof urls, "%s,%s", ts_server_url(P1), ts_server_url(P2));
+    int status = try_with_trust(urls, RL_TRUST_STRICT, 0, NULL);
+    ts_command(P1, "ACL SETUSER default +info");
+    ts_command(P2, "ACL SETUSER default +info");
+    ts_equal(status, RL_BUSY);
+}
+
 /* A replica of another node, whether its probe key or its refusal to write comes first: both are named, with and without a fence. */
 static void a_replica_of_another_node(void **state)
 {
@@ -1230,6 +1290,8 @@ int main(void)
         REAL_TEST(a_check_with_a_stopped_node),
         REAL_TEST(two_names_of_one_server),
         REAL_TEST(an_attempt_finds_two_names_of_one_server),
+        REAL_TEST(a_grace_period_does_not_hide_two_names_of_one_server),
+        REAL_TEST(a_copied_canary_does_not_make_two_servers_one),
         REAL_TEST(a_replica_of_another_node),
         REAL_TEST(words_are_escaped_and_cut),
         REAL_TEST(round_trips_are_measured),

@@ -594,7 +594,7 @@ static void connect_callback_to_a_forbidden_address(bool cluster)
     rl_options options = dialing(&dialer);
     rl_client *client = client_with(url, &options);
     ts_equal(rl_acquire(client, "job", LONG, 0, &lock), RL_E_NO_QUORUM);
-    ts_check(strstr(rl_last_error(), "announced a loopback") != NULL, "%s", rl_last_error());
+    ts_check(strstr(rl_last_error(), "on this machine the name resolves to a loopback") != NULL, "%s", rl_last_error());
     rl_client_free(client);
 }
 
