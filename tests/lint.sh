@@ -25,7 +25,7 @@ problem() {
 }
 
 all_sources() {
-    find . \( -path './build*' -o -name .git -o -name .roots -o -name node_modules \) -prune -o -type f -printf '%P\n' |
+    find . \( -path './build*' -o -path ./amalgamation -o -name .git -o -name .roots -o -name node_modules \) -prune -o -type f -printf '%P\n' |
         grep -E '\.([ch]|[ch]pp|sh|bash|py|lua|go)$|^\.ci/|^\.github/workflows/' | sort
 }
 
@@ -90,7 +90,7 @@ lint_lua() {
     local path files=() expanded=
     need luacheck
     for path; do
-        case $path in lib/proto/lua/*) expanded=$work/lua ;; *) files+=("$path") ;; esac
+        case $path in lib/*) expanded=$work/lua ;; *) files+=("$path") ;; esac
     done
     if [ -n "$expanded" ]; then
         rm -rf "$expanded"

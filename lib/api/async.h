@@ -20,4 +20,9 @@ struct rl_async {
     rl_report *report;                /* of the callback that runs */
 };
 
+int rli_async_check_open(const struct rli_env *env); /* RL_OK, RL_E_FORKED or RL_E_CLOSED */
+
+/* Starts the operation; its callback comes from a later turn. A NULL `op` means out of memory. */
+int rli_async_start(rl_async *async, struct rli_op *op, void (*callback)(void), void *user_data, rl_op **ret_op);
+
 #endif

@@ -5,10 +5,7 @@
 
 #include "api/held.h"
 #include "api/last_error.h"
-#include "api/owners.h"
 #include "api/report.h"
-#include "deadlock/detector.h"
-#include "election/elect.h"
 #include "engine/engine.h"
 #include "env/options.h"
 #include "os/connector.h"
@@ -16,13 +13,30 @@
 
 #include <pthread.h>
 
+/* An optional feature that keeps state in a client begins that state with a struct rli_feature, and adds it at its first use. So the
+ * core names no function of a feature, and a program that never uses one does not link it. */
+struct rli_feature {
+    struct rli_feature *next;
+    const struct rli_feature_calls *calls;
+    struct rli_client *client;
+};
+
+struct rli_feature_calls {
+    size_t size;                                                 /* of the state */
+    void (*destroy)(struct rli_feature *feature);                /* frees what the state points to */
+    void (*close)(struct rli_feature *feature, rli_instant now); /* optional: the client closes, and the engine is still there */
+    /* Optional, for the async API: is a callback due? And run one; false if none was due. */
+    bool (*has_callback)(const struct rli_feature *feature);
+    bool (*run_callback)(struct rli_feature *feature);
+};
+
 struct rli_client {
     struct rli_env env; /* first: handles know their client by it */
     struct rli_url urls[RL_MAX_NODES];
     uint32_t renew_batch;
     char label[RL_MAX_LABEL + 1]; /* of locks whose request has none */
     struct rli_engine engine;
-    struct rli_elections elections;
+    struct rli_feature *features;
     struct rli_connector *connector;          /* NULL: the options have neither connect nor connect_free, or the client is closed */
     void (*flush)(struct rli_client *client); /* sends what is queued, and tells the driver of new deadlines */
     pthread_mutex_t mutex;
@@ -32,12 +46,25 @@ struct rli_client {
     pthread_t teller;       /* ... on this thread */
     pthread_cond_t told;
     _Atomic uint32_t watchers; /* ... as do threads inside rl_lock_wait_lost */
-    struct rli_owners owners;
-    struct rli_detector detector;
 };
 
 /* Fills *client, which is zeroed. Returns as rl_client_new; nothing to free unless RL_OK. */
 int rli_client_init(struct rli_client *client, const char *urls, const rl_options *options, size_t *ret_error_at);
+
+/* A feature's state in the client, or NULL if it has none. The second adds a zeroed one then, and returns NULL if out of memory. */
+void *rli_feature_find(const struct rli_client *client, const struct rli_feature_calls *calls);
+void *rli_feature_get(struct rli_client *client, const struct rli_feature_calls *calls);
+void rli_features_close(struct rli_client *client, rli_instant now);
+
+extern const struct rli_owner_calls *const rli_owner_calls; /* see nested.h; NULL: left out of this build */
+
+/* Notes a fault RL_FAULT_WITHOUT_... as the cause, and returns RL_E_UNSUPPORTED. */
+RLI_COLD int rli_without_module(int fault);
+
+/* As rl_find_fault. If the URLs and options are valid, `judge` gives the fault of `subject`, unless that is NULL. */
+int rli_find_fault(const char *urls, const rl_options *options, int (*judge)(const struct rli_client *client, const void *subject),
+                   const void *subject, size_t *ret_at);
+int rli_fault_of_struct(int status); /* why a struct of the caller's was not read */
 
 /* Hands over the reference to the connector, once the connections are closed. May return NULL. */
 struct rli_connector *rli_client_take_connector(struct rli_client *client);
@@ -81,8 +108,6 @@ int rli_client_read_request(const struct rli_client *client, const rl_request *t
 int rli_prepare_acquire(struct rli_client *client, const rl_request *request, const struct rli_names *names,
                         struct rli_op **ret_op);
 int rli_prepare_extend(rl_lock *lock, int64_t ttl_ms, struct rli_op **ret_op);
-/* NULL if out of memory. `view` receives the answers, and must live until the operation has finished. */
-struct rli_op *rli_prepare_leader_query(struct rli_client *client, const void *name, size_t name_len, struct rli_view *view);
 
 /* Makes these results the cause of the failure that rli_conclude is about to see. */
 RLI_COLD void rli_cause_results(const struct rli_client *client, const struct rli_result *results);

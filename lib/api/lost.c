@@ -109,7 +109,7 @@ int rl_lock_touch(rl_lock *handle)
     bool is_watched = limits && limits->touch_within != RLI_NEVER;
     rli_instant now;
 
-    if (!is_watched && !(handle != lock && rli_alias_may_touch(handle)))
+    if (!is_watched && !(handle != lock && rli_owner_calls->may_touch(handle)))
         return rli_conclude(rli_invalid("this call needs a lock that was requested with touch_within_ms"));
     if (rli_guard_forked(lock->env->guard))
         return rli_conclude(RL_E_FORKED);
@@ -129,7 +129,7 @@ int rl_lock_stop_renewing(rl_lock *lock)
     if (rli_guard_forked(client->env.guard))
         return rli_conclude(RL_E_FORKED);
     call = rli_enter(client);
-    if (rli_is_alias(lock) && rli_alias_is_shared(lock))
+    if (rli_is_alias(lock) && rli_owner_calls->is_shared(lock))
         return rli_conclude(rli_leave(&call, rli_invalid(RLI_OTHER_HANDLES)));
     rli_keep_stop(&client->engine.keep, rli_lock_of(lock), rli_now());
     return rli_conclude(rli_leave(&call, RL_OK));
@@ -144,7 +144,7 @@ void rl_lock_free(rl_lock *lock)
     struct rli_call call = rli_enter(rli_client_of(lock));
 
     if (rli_is_alias(lock))
-        lock = rli_alias_end(lock, &ignored);
+        lock = rli_owner_calls->end_alias(lock, &ignored);
     if (lock) {
         if (rli_lock_let_go(lock, rli_lock_valid_until(lock))) /* nobody else gets it before then */
             (void)rli_note(lock, RL_LOG_FREED, rli_now());

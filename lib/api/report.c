@@ -2,7 +2,6 @@
 /* report.c - see report.h. A report has room for every node of the largest client, so that filling it cannot fail. */
 #include "api/report.h"
 
-#include "api/finding.h"
 #include "api/last_error.h"
 #include "env/options.h"
 #include "env/text.h"
@@ -282,38 +281,13 @@ int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret_result
     return rli_conclude(rli_struct_write(ret_result, &result, sizeof result));
 }
 
-/* ---- Findings -------------------------------------------------------------------------------------------------------------------- */
-
-/* The i-th, the worst first; *left is then 0, or how many are missing to it. They are made when asked for, so there is nothing to store. */
-static const char *find(const rl_report *report, size_t *left, rl_finding *ret)
+const struct rli_facts *rli_report_facts(const rl_report *report, uint32_t node, const char **ret_url, const char **ret_server)
 {
-    for (int severity = RL_SEVERITY_ERROR; severity >= RL_SEVERITY_NOTE; severity--)
-        for (uint32_t which = 0; which < rli_findings(); which++)
-            for (uint32_t node = 0; report->checked && node < report->count; node++)
-                if (rli_finding(which, &report->nodes[node].facts, ret) == severity && (*left)-- == 0) {
-                    ret->server = rli_finding_is_of_one_server(which) ? report->nodes[node].server : "";
-                    return report->nodes[node].url;
-                }
-    return NULL;
-}
-
-size_t rl_report_finding_count(const rl_report *report)
-{
-    size_t left = SIZE_MAX;
-    rl_finding ignored;
-
-    if (report)
-        find(report, &left, &ignored);
-    return SIZE_MAX - left;
-}
-
-int rl_report_finding(const rl_report *report, size_t i, rl_finding *ret_finding)
-{
-    rl_finding finding = {0};
-
-    if (!report || !ret_finding || !(finding.node = find(report, &i, &finding)))
-        return rli_conclude(RL_E_INVALID);
-    return rli_conclude(rli_struct_write(ret_finding, &finding, sizeof finding));
+    if (!report->checked || node >= report->count)
+        return NULL;
+    *ret_url = report->nodes[node].url;
+    *ret_server = report->nodes[node].server;
+    return &report->nodes[node].facts;
 }
 
 /* ---- As one line --------------------------------------------------------------------------------------------------------------- */

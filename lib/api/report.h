@@ -16,6 +16,8 @@ void rli_report_fill(rl_report *report, const struct rli_url *urls, const struct
 RLI_COLD void rli_report_add_names(rl_report *report, const struct rli_url *urls, const struct rli_result *results,
                                    const char *keys, size_t prefix_len);
 void rli_report_set_facts(rl_report *report, uint32_t node, const struct rli_facts *facts);
+/* What was set so, with the node's texts; NULL if the report is not of a check, or has no such node. */
+const struct rli_facts *rli_report_facts(const rl_report *report, uint32_t node, const char **ret_url, const char **ret_server);
 void rli_report_set_server(rl_report *report, uint32_t node, const char *address);
 void rli_report_set_fault(rl_report *report, int fault); /* of a call that was refused */
 /* Why a call failed, where the nodes' answers do not tell. rl_report_format shows it in their place. */

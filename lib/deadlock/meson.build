@@ -3,4 +3,7 @@ redlatch_sources += files(
   'detector.c',
   'edge.c',
   'graph.c',
+  'nested.c',
+  'owners.c',
+  'waits.c',
 )

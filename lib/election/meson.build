@@ -2,6 +2,9 @@
 redlatch_sources += files(
   'elect.c',
   'election_options.c',
+  'lead.c',
+  'leader_query.c',
+  'office.c',
   'term.c',
   'view.c',
 )

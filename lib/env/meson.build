@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
 redlatch_sources += files(
   'address_map.c',
-  'config.c',
   'counters.c',
   'env.c',
   'host.c',

@@ -48,8 +48,8 @@ static bool has_unsent(const struct rli_node *node, const struct rli_link *link)
 /* The end of a connection, which TLS tells apart from a broken one. */
 static void end_tls(struct rli_link *link)
 {
-    const void *bytes;
-    size_t size;
+    const void *bytes = NULL;
+    size_t size = 0;
 
     rli_tls_end(link->tls);
     if (rli_tls_send(link->tls, NULL, 0, &bytes, &size) && size)

@@ -2,8 +2,6 @@
 redlatch_sources += files(
   'lock.c',
   'mode.c',
-  'multi.c',
   'mutex.c',
   'note.c',
-  'shared.c',
 )

@@ -2,7 +2,7 @@
 /* type.h - lock types: how a lock is kept on a server, and what the engine may do with it. The quorum, the lease and the state
  * machines are the same for all types.
  *
- * A new type is a file that defines its struct rli_lock_type, and an entry in the enum and the table below. */
+ * A new type is a file that defines its struct rli_lock_type, an entry in the enum below, and one in modules/modules.c. */
 #ifndef RLI_TYPE_H
 #define RLI_TYPE_H
 
@@ -36,14 +36,12 @@ struct rli_lock_type {
 enum rli_lock_type_id { RLI_MUTEX, RLI_MULTI, RLI_SHARED }; /* at most four: a handle has two bits for it */
 enum { RLI_LOCK_TYPES = RLI_SHARED + 1 };
 
-extern const struct rli_lock_type rli_mutex, rli_multi, rli_shared;
+extern const struct rli_lock_type rli_mutex;
+extern const struct rli_lock_type *const rli_lock_types[RLI_LOCK_TYPES]; /* NULL: left out of this build */
 
 static inline const struct rli_lock_type *rli_type_of(enum rli_lock_type_id id)
 {
-    static const struct rli_lock_type *const types[] = {
-        [RLI_MUTEX] = &rli_mutex, [RLI_MULTI] = &rli_multi, [RLI_SHARED] = &rli_shared};
-
-    return types[id];
+    return rli_lock_types[id];
 }
 
 rli_build_fn rli_mutex_build; /* called directly, so that the uncontended path has no indirect call for it */

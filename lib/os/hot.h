@@ -8,7 +8,11 @@
 
 /* One such piece: all that the function calls becomes part of it, but for functions with a mark of their own. A function with a large
  * buffer is a piece by itself, or its callers would keep that on the stack. */
+#ifdef RLI_FLATTEN /* It adds a third to the code, so only the optimized shared library asks for it. */
 #define RLI_HOT __attribute__((hot, flatten, noinline))
+#else
+#define RLI_HOT
+#endif
 
 /* Where that way is left: for a fault, to wait, or for another kind of call. On the declaration that callers see. */
 #define RLI_COLD __attribute__((cold, noinline))

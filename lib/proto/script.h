@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* script.h - the Lua scripts that run on the servers. RLI_SCRIPT_NAME is lua/name.lua, whose opening comment gives its
- * keys, arguments and result. The build generates rli_scripts from the enum below (lua/embed.py). */
+/* script.h - the Lua scripts that run on the servers. RLI_SCRIPT_NAME is name.lua in lua/ or in its feature's folder. Its opening
+ * comment gives its keys, arguments and result. The build generates rli_scripts from the enum below (lua/embed.py). */
 #ifndef RLI_SCRIPT_H
 #define RLI_SCRIPT_H
 

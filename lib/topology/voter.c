@@ -2,16 +2,13 @@
 /* voter.c - gives each URL its topology, and does what concerns all nodes of a voter. */
 #include "topology/topology.h"
 
-#define TOPOLOGY_OF_KIND(kind, name, port) [RLI_URL_##kind] = &rli_##name,
-static const struct rli_topology *const topologies[] = {[RLI_URL_STANDALONE] = &rli_standalone, RLI_TOPOLOGIES(TOPOLOGY_OF_KIND)};
-
 struct rli_voter *rli_voters_new(struct rli_servers *servers, const struct rli_url *urls)
 {
     uint32_t count = servers->env->terms.nodes;
     struct rli_voter *voters = rli_calloc(count * sizeof *voters);
 
     for (uint32_t i = 0; voters && i < count; i++) {
-        voters[i] = (struct rli_voter){.topology = topologies[urls[i].kind], .servers = servers, .url = &urls[i], .index = i};
+        voters[i] = (struct rli_voter){.topology = rli_topologies[urls[i].kind], .servers = servers, .url = &urls[i], .index = i};
         if (!voters[i].topology->open(&voters[i])) {
             rli_voters_free(servers, voters, NULL); /* there is no request yet */
             return NULL;

@@ -16,8 +16,8 @@
 
 #include "api/async.h"
 #include "api/client.h"
-#include "api/snapshot.h"
 #include "engine/op.h"
+#include "metrics/snapshot.h"
 #include "proto/script.h"
 
 enum { SLOTS = 3, WATCHED = RLI_MAX_CONNECTIONS, MAX_GRANTS = 1024, MAX_HOLDINGS = 4096 };

@@ -7,6 +7,7 @@ usage: layers.py ARCHIVE...     the static libraries, whose objects tell who ref
 
 A module is NAME.c with NAME.h. The rules:
   a folder uses only itself and the folders before it, in the order of lib/meson.build;
+  so the core, which ends with api/, uses no optional feature. It may only read the tables of modules/, which come last;
   modules do not depend on each other in a cycle;
   of a folder with an interface, other folders include only that.
 """
@@ -18,17 +19,22 @@ from pathlib import Path
 
 LIB = Path(__file__).resolve().parents[2] / "lib"
 
+CORE = ["os", "core", "proto", "env", "conn", "topology", "lock", "engine", "io", "api"]
+TABLES = "modules/modules.c"
+
 # The folders that are not listed are sets of independent modules, each with a header of its own.
 INTERFACES = {
     "conn": {"node.h"},
     "topology": {"topology.h", "admin.h"},
-    "lock": {"lock.h"},
+    "lock": {"lock.h", "type.h"},
     "engine": {"engine.h"},
-    "election": {"elect.h"},
-    "deadlock": {"detector.h"},
+    "election": {"office.h"},
+    "deadlock": set(),
     "io": {"io.h"},
     "maintenance": {"maintenance.h"},
-    "api": {"callback.h"},
+    "check": set(),
+    "metrics": set(),
+    "config": set(),
 }
 
 
@@ -77,12 +83,15 @@ def cycles(edges):
     return sorted(sorted(group) for group in groups if len(group) > 1)
 
 
-def problems(order, files, includes, calls):
+def problems(order, files, includes, calls, core=CORE):
     if not (order and files and includes and calls):
         yield "found no folders, files, includes or calls to check"
     for path in files:
         if folder(path) not in order:
             yield f"{path}: not in a folder of lib/meson.build"
+    if core != order[: len(core)]:
+        yield "an optional feature stands among the folders of the core"
+    calls = {(source, target) for source, target in calls if target != TABLES}
     rank = {name: number for number, name in enumerate(order)}
     forward = set()
     for verb, edges in (("includes", includes), ("calls", calls)):
@@ -102,9 +111,11 @@ def problems(order, files, includes, calls):
 
 
 def self_test():
-    order, files = ["core", "conn", "api"], ["core/a.c", "core/b.c", "conn/node.c", "api/c.c"]
-    includes, calls = {("api/c.c", "conn/node.h"), ("core/a.c", "core/b.h")}, {("core/a.c", "core/b.c")}
+    core = ["core", "conn", "api"]
+    order, files = [*core, "election", "modules"], ["core/a.c", "core/b.c", "conn/node.c", "api/c.c"]
+    includes, calls = {("api/c.c", "conn/node.h"), ("core/a.c", "core/b.h")}, {("core/a.c", "core/b.c"), ("api/c.c", TABLES)}
     planted = [
+        ("of a later folder", set(), {("api/c.c", "election/elect.c")}),
         ("of a later folder", {("core/a.c", "conn/node.h")}, set()),
         ("of a later folder", set(), {("core/a.c", "api/c.c")}),
         ("a cycle: core/a core/b", {("core/b.h", "core/a.h")}, set()),
@@ -112,10 +123,11 @@ def self_test():
         ("not that folder's interface", {("api/c.c", "conn/pipeline.h")}, set()),
         ("without its folder", {("core/a.c", "b.h")}, set()),
     ]
-    assert not list(problems(order, files, includes, calls))
-    assert list(problems(order, files, includes, set()))
+    assert not list(problems(order, files, includes, calls, core))
+    assert list(problems(order, files, includes, set(), core))
+    assert list(problems(["core", "conn", "election", "api", "modules"], files, includes, calls, core))
     for words, more_includes, more_calls in planted:
-        found = list(problems(order, files, includes | more_includes, calls | more_calls))
+        found = list(problems(order, files, includes | more_includes, calls | more_calls, core))
         assert len(found) == 1 and words in found[0], (words, found)
     print(f"{len(planted)} planted faults were found")
     return 0

@@ -77,7 +77,7 @@ done
 
 # Above topology/, only the drivers look inside a connection.
 if hits=$(grep -rnE '(node|route|only)->(conn|trust|ghosts|link|state|owed|waiting|want)\b|servers(\.|->)(nodes|pool)' \
-    lib/lock lib/engine lib/election lib/deadlock lib/api); then
+    lib/lock lib/engine lib/api lib/shared lib/multi lib/deadlock lib/election lib/check lib/metrics lib/config); then
     printf 'a field of a node is read outside conn/, topology/ and io/\n%s\n' "$hits"
     failed=1
 fi

@@ -5,7 +5,7 @@
 
 #include "servers.h"
 
-#include "election/elect.h"
+#include "election/office.h"
 
 static int calls; /* of the front, that there is something to tell */
 
@@ -34,7 +34,7 @@ static inline rl_election *election_with(const rl_election_options *options)
     assert_int_equal(rli_election_fault(options, &net.client->env.terms, false, &rules), RL_FAULT_NONE);
     wanted->ttl = rli_from_ms(options->lease_ms);
     rl_election *election =
-        rli_election_new(&net.client->elections, &net.client->engine, &rules, rli_from_ms(options->retry_ms), wanted);
+        rli_election_new(rli_elections_get(net.client), &net.client->engine, &rules, rli_from_ms(options->retry_ms), wanted);
     election->call = on_call;
     election->campaigns = options->campaign;
     election->attended = true;

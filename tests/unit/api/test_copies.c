@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_copies.c - nodes that are one: told by their ids, or by a probe key that was there; and what each is said to be. */
 #include "../fake_port.h"
-#include "api/copies.h"
+#include "check/copies.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* test_finding.c - each finding of rl_client_check: made where it should be, and not one step before; and what servers say of themselves. */
 #include "../unit.h"
-#include "api/finding.h"
 #include "api/report.h"
+#include "check/finding.h"
 #include "os/port.h"
 
 #include <stdio.h>

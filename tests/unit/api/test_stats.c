@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* test_stats.c - what a client counts, and its text for Prometheus: O1 and so on are the cases of the design. */
 #include "../servers.h"
-#include "api/snapshot.h"
 #include "env/env.h"
+#include "metrics/snapshot.h"
 
 #include <locale.h>
 #include <stdlib.h>

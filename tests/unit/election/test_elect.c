@@ -2,8 +2,8 @@
 /* test_elect.c - elections through the engine, against small servers in virtual time: who leads, until when, and when the lock is given back. */
 #include "../elections.h"
 
-#include "api/snapshot.h"
 #include "env/log.h"
+#include "metrics/snapshot.h"
 
 /* For an hour; and with the same term. */
 static void leads_as_long_as_it_is_renewed(void **state)

@@ -188,7 +188,7 @@ static void old_lock_leaves_the_renewal_timers(void **state)
     fake.now += 20000 * MS;
     for (int turn = 0; e->lock == old; turn++) {
         assert_true(turn < 1000);
-        rli_elections_tick(&net.client->elections, fake.now);
+        rli_elections_tick(rli_elections_get(net.client), fake.now);
         settle();
         (void)rli_election_take(e, &event, fake.now);
         fake.now += 10 * MS;
@@ -242,7 +242,7 @@ static void idle_elections_cost_nothing(void **state)
     static rl_election *idle[IDLE];
     (void)state;
     begin(1);
-    const struct rli_elections *elections = &net.client->elections;
+    const struct rli_elections *elections = rli_elections_get(net.client);
     for (int i = 0; i < IDLE; i++) {
         idle[i] = an_observer();
         idle[i]->attended = false;

@@ -2,9 +2,7 @@
 /* lead.c - the calls of an election that wait, on the blocking front. */
 #include "api/blocking.h"
 #include "api/last_error.h"
-#include "api/loss_cause.h"
-
-#include "api/office.h"
+#include "election/office.h"
 
 /* Whoever waits in rl_election_next or _run is to look, or for the descriptor. */
 static void call(rl_election *election)
@@ -30,7 +28,7 @@ int rl_election_new(rl_client *client, const rl_election_options *options, rl_el
     rc = rli_start_keeper(client) ? rli_office_make(inside.client, options, ret_election) : RL_E_NO_MEMORY;
     if (rc == RL_OK) {
         atomic_store(&client->alert, client->poll.keeper.waker);
-        (*ret_election)->stopped = client->base.elections.stopped = &client->stopped;
+        (*ret_election)->stopped = (*ret_election)->elections->stopped = &client->stopped;
         (*ret_election)->call = call;
     }
     return rli_conclude(rli_flush_and_leave(&inside, rc));
@@ -157,7 +155,7 @@ static void step_down(rl_election *election, int64_t term)
 int rl_election_run(rl_election *election, rl_lead_cb *work, void *user_data)
 {
     struct rli_call inside;
-    int64_t term;
+    int64_t term = 0;
     int rc = work ? enter_to_wait(election, &inside) : RL_E_INVALID, result = 0;
 
     if (rc)
@@ -177,27 +175,4 @@ int rl_election_run(rl_election *election, rl_lead_cb *work, void *user_data)
     }
     election->entered = election->runs = election->attended = false;
     return rli_flush_and_leave(&inside, result < 0 ? result : rc);
-}
-
-int rl_leader_ask(rl_client *client, const void *name, size_t name_len, void *buffer, rl_leader *ret_leader, rl_report *report)
-{
-    size_t size = ret_leader ? ret_leader->size : 0;
-    struct rli_view view;
-    struct rli_call inside;
-    rl_leader leader;
-    int status;
-
-    rli_report_reset(report);
-    if (!client || !buffer || !size || rli_bad_name(name, name_len, client->base.env.prefix_len))
-        return rli_conclude(RL_E_INVALID);
-    if (rli_guard_forked(client->base.env.guard))
-        return rli_conclude(RL_E_FORKED);
-    inside = rli_enter(&client->base);
-    status = rli_run_once(client, rli_prepare_leader_query(&client->base, name, name_len, &view), report);
-    if (status == RL_OK) {
-        rli_view_report(&view, &client->base.env.terms, rli_now(), buffer, &leader);
-        ret_leader->size = size < sizeof leader ? size : sizeof leader;
-        (void)rli_struct_write(ret_leader, &leader, sizeof leader);
-    }
-    return rli_conclude(rli_flush_and_leave(&inside, status));
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot.c - see snapshot.h. */
-#include "api/snapshot.h"
+#include "metrics/snapshot.h"
 
 #include "api/last_error.h"
-#include "election/elect.h"
+#include "election/office.h"
 #include "env/env.h"
 #include "env/log.h"
 #include "os/port.h"
@@ -45,7 +45,7 @@ static void take_elections(struct rl_stats *stats, const struct rli_elections *e
 {
     uint32_t i = 0;
 
-    for (rl_election *e = elections->all; e && i < RLI_SHOWN_ELECTIONS; e = e->next, i++) {
+    for (rl_election *e = elections ? elections->all : NULL; e && i < RLI_SHOWN_ELECTIONS; e = e->next, i++) {
         size_t length;
         const char *name = rl_lock_name(e->wanted, &length);
         rli_election_stats(e, &stats->election[i].values, now);
@@ -69,7 +69,7 @@ void rli_snapshot_take(struct rl_stats *stats, const struct rli_client *client, 
     for (uint32_t i = 0; i < stats->nodes; i++)
         take_node(&stats->node[i], &engine->voters[i], &engine->debts[i], now);
     take_groups(stats, engine->env->groups);
-    take_elections(stats, &client->elections, now);
+    take_elections(stats, rli_elections_find(client), now);
 }
 
 int rl_stats_get(const rl_stats *stats, rl_stats_values *ret_values)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* finding.c - the rules of rl_client_check, one row each, the most important first. A fact that is not known is -1. */
-#include "api/finding.h"
+#include "check/finding.h"
 
 #include "env/url.h"
 #include "os/instant.h"

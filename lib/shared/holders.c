@@ -62,6 +62,8 @@ int rl_find_holders(rl_client *client, size_t node, const void *name, size_t nam
     if (!client || !cursor || !found || node >= client->base.env.terms.nodes ||
         rli_bad_name(name, name_len, client->base.env.prefix_len))
         return rli_conclude(RL_E_INVALID);
+    if (!rli_lock_types[RLI_SHARED])
+        return rli_conclude(rli_without_module(RL_FAULT_WITHOUT_SHARED));
     int status = rli_enter_open(&client->base, &call);
     if (status)
         return rli_conclude(status);

@@ -3,7 +3,7 @@
  * caller's buffer. */
 #include "api/client.h"
 #include "api/last_error.h"
-#include "env/config.h"
+#include "config/config.h"
 #include "env/options.h"
 #include "env/text.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* owners.c - one chained hash table of a client's owners and of the names that each holds, and the rules of re-entry. */
-#include "api/owners.h"
+#include "deadlock/owners.h"
 
 #include "env/options.h"
 #include "os/port.h"

@@ -6,9 +6,34 @@
 #include "api/nested.h"
 
 #include "api/last_error.h"
+#include "deadlock/detector.h"
+#include "deadlock/owners.h"
 #include "os/port.h"
 
 #include <stdio.h>
+
+/* ---- What a client keeps from its first request with an owner on ---------------------------- */
+
+struct nested_state {
+    struct rli_feature feature;
+    struct rli_owners owners;
+    struct rli_detector detector;
+};
+
+static void destroy(struct rli_feature *feature)
+{
+    struct nested_state *state = (struct nested_state *)feature;
+
+    rli_owners_free(&state->owners);
+    rli_detector_free(&state->detector);
+}
+
+static const struct rli_feature_calls feature_calls = {.size = sizeof(struct nested_state), .destroy = destroy};
+
+static struct nested_state *state_of(const struct rli_client *client)
+{
+    return rli_feature_find(client, &feature_calls);
+}
 
 /* ---- Aliases --------------------------------------------------------------------------------- */
 
@@ -46,23 +71,23 @@ static void attach(rl_lock *alias, struct rli_hold *hold)
     hold->handles = alias;
 }
 
-bool rli_alias_is_shared(const rl_lock *alias)
+static bool alias_is_shared(const rl_lock *alias)
 {
     return data_of(data_of(alias)->hold->handles)->next != NULL;
 }
 
-bool rli_alias_may_touch(const rl_lock *alias)
+static bool alias_may_touch(const rl_lock *alias)
 {
     return data_of(alias)->may_touch;
 }
 
-int rli_handle_prepare_extend(rl_lock *handle, int64_t ttl_ms, struct rli_op **ret_op)
+static int alias_prepare_extend(rl_lock *handle, int64_t ttl_ms, struct rli_op **ret_op)
 {
     rl_lock *lock = rli_lock_of(handle);
     rli_span renewal_ttl = lock->ttl;
     int status = rli_prepare_extend(lock, ttl_ms, ret_op);
 
-    if (status || handle == lock)
+    if (status)
         return status;
     data_of(handle)->hold->extender = handle;
     if (data_of(handle)->next)
@@ -70,7 +95,7 @@ int rli_handle_prepare_extend(rl_lock *handle, int64_t ttl_ms, struct rli_op **r
     return RL_OK;
 }
 
-struct rli_op *rli_alias_extension(const rl_lock *alias)
+static struct rli_op *alias_extension(const rl_lock *alias)
 {
     return data_of(alias)->hold->extender == alias ? alias->target->extending : NULL;
 }
@@ -84,7 +109,7 @@ static void await_event(const rl_lock *alias)
         pthread_cond_wait(&client->told, &client->mutex);
 }
 
-rl_lock *rli_alias_end(rl_lock *alias, int *ret_status)
+static rl_lock *alias_end(rl_lock *alias, int *ret_status)
 {
     struct rli_client *client = rli_client_of(alias);
     const struct alias *data = data_of(alias);
@@ -105,17 +130,17 @@ rl_lock *rli_alias_end(rl_lock *alias, int *ret_status)
         return NULL;
     }
     lock->listening = false;
-    rli_hold_free(&client->owners, hold);
-    rli_owner_free_if_unused(&client->owners, owner);
+    rli_hold_free(&state_of(client)->owners, hold);
+    rli_owner_free_if_unused(&state_of(client)->owners, owner);
     return lock;
 }
 
-rl_lock *rli_alias_end_if_last(rl_lock *alias)
+static rl_lock *alias_end_if_last(rl_lock *alias)
 {
     int ignored;
 
     await_event(alias);
-    return rli_alias_is_shared(alias) ? NULL : rli_alias_end(alias, &ignored);
+    return alias_is_shared(alias) ? NULL : alias_end(alias, &ignored);
 }
 
 /* ---- Events ---------------------------------------------------------------------------------- */
@@ -189,7 +214,7 @@ static bool listen_to(struct rli_client *client, struct rli_hold *hold)
 
 static void acquisition_free(struct rli_acquisition *acquisition)
 {
-    struct rli_owners *owners = &acquisition->client->owners;
+    struct rli_owners *owners = &state_of(acquisition->client)->owners;
 
     if (acquisition->alias)
         rli_lock_unref(acquisition->alias);
@@ -205,8 +230,8 @@ static int prepare(struct rli_acquisition *acquisition, const rl_request *reques
     struct rli_client *client = acquisition->client;
     const struct rli_name only = {request->name, request->name_len};
     uint32_t count = names ? names->count : 1;
-    struct rli_verdict verdict =
-        rli_owner_judge(&client->owners, &client->engine, acquisition->owner, request, names ? names->list : &only, count);
+    struct rli_verdict verdict = rli_owner_judge(&state_of(client)->owners, &client->engine, acquisition->owner, request,
+                                                 names ? names->list : &only, count);
 
     *ret_fault = verdict.fault;
     if (verdict.fault)
@@ -231,10 +256,11 @@ static int prepare(struct rli_acquisition *acquisition, const rl_request *reques
     return acquisition->hold ? RL_OK : RL_E_NO_MEMORY;
 }
 
-int rli_acquisition_begin(struct rli_client *client, const rl_request *request, const struct rli_names *names,
-                          struct rli_acquisition **ret_acquisition, int *ret_fault)
+static int acquisition_begin(struct rli_client *client, const rl_request *request, const struct rli_names *names,
+                             struct rli_acquisition **ret_acquisition, int *ret_fault)
 {
-    struct rli_owner *owner = rli_owner_get(&client->owners, request->owner);
+    struct nested_state *state = rli_feature_get(client, &feature_calls);
+    struct rli_owner *owner = state ? rli_owner_get(&state->owners, request->owner) : NULL;
 
     *ret_fault = owner && owner->acquisition ? RL_FAULT_OWNER_BUSY : RL_FAULT_NONE;
     if (*ret_fault)
@@ -253,7 +279,7 @@ int rli_acquisition_begin(struct rli_client *client, const rl_request *request, 
         if (status)
             acquisition_free(acquisition);
     } else if (owner) {
-        rli_owner_free_if_unused(&client->owners, owner);
+        rli_owner_free_if_unused(&state_of(client)->owners, owner);
     }
     return status == RL_E_NO_MEMORY ? rli_op_not_begun(&client->engine, RLI_OP_ACQUIRE, request, status) : status;
 }
@@ -264,15 +290,15 @@ static void list_locks(struct rli_wait *wait, void *owner)
         rli_wait_add_lock(wait, hold->lock);
 }
 
-void rli_acquisition_watch(struct rli_acquisition *acquisition, struct rli_op *op, const rl_request *request)
+static void acquisition_watch(struct rli_acquisition *acquisition, struct rli_op *op, const rl_request *request)
 {
     if (acquisition->owner->holds || request->enclosing_count)
-        acquisition->wait = rli_wait_begin(&acquisition->client->detector, op, request, list_locks, acquisition->owner);
+        acquisition->wait = rli_wait_begin(&state_of(acquisition->client)->detector, op, request, list_locks, acquisition->owner);
 }
 
-const char *rli_owner_take_cycle(struct rli_client *client, uint64_t owner)
+static const char *owner_take_cycle(struct rli_client *client, uint64_t owner)
 {
-    struct rli_wait *wait = rli_owner_get(&client->owners, owner)->acquisition->wait;
+    struct rli_wait *wait = rli_owner_get(&state_of(client)->owners, owner)->acquisition->wait;
 
     return wait ? rli_wait_take_cycle(wait) : NULL;
 }
@@ -292,7 +318,7 @@ static void undo_reentry(struct rli_acquisition *acquisition)
 {
     struct rli_client *client = acquisition->client;
     int ignored;
-    rl_lock *lock = rli_alias_end(acquisition->alias, &ignored);
+    rl_lock *lock = alias_end(acquisition->alias, &ignored);
 
     acquisition->alias = NULL;
     acquisition->hold = NULL;
@@ -336,7 +362,7 @@ static void add_lock(struct rli_acquisition *acquisition, rl_lock *lock)
 {
     struct rli_limits *limits = rli_lock_limits(lock);
 
-    rli_hold_add(&acquisition->client->owners, acquisition->hold, lock);
+    rli_hold_add(&state_of(acquisition->client)->owners, acquisition->hold, lock);
     attach(acquisition->alias, acquisition->hold);
     if (acquisition->on_event)
         (void)listen_to(acquisition->client, acquisition->hold); /* The lock is kept already, so this cannot fail. */
@@ -344,7 +370,7 @@ static void add_lock(struct rli_acquisition *acquisition, rl_lock *lock)
         limits->hold_until = limits->touch_within = RLI_NEVER;
 }
 
-int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_report *report, rl_lock **lock)
+static int acquisition_end(struct rli_acquisition *acquisition, int status, rl_report *report, rl_lock **lock)
 {
     if (acquisition->is_local && !status)
         status = acquisition->status ? acquisition->status : status_of_reentry(acquisition->client, acquisition->hold->lock);
@@ -366,3 +392,16 @@ int rli_acquisition_end(struct rli_acquisition *acquisition, int status, rl_repo
     acquisition_free(acquisition);
     return status;
 }
+
+const struct rli_owner_calls rli_nested = {
+    .begin = acquisition_begin,
+    .watch = acquisition_watch,
+    .take_cycle = owner_take_cycle,
+    .end = acquisition_end,
+    .is_shared = alias_is_shared,
+    .may_touch = alias_may_touch,
+    .prepare_extend = alias_prepare_extend,
+    .extension = alias_extension,
+    .end_alias_if_last = alias_end_if_last,
+    .end_alias = alias_end,
+};

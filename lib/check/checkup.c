@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* checkup.c - rl_client_check: makes the probe lock, and turns what the servers answered into warnings and facts. */
 #include "api/blocking.h"
-#include "api/copies.h"
-#include "api/finding.h"
 #include "api/last_error.h"
+#include "check/copies.h"
+#include "check/finding.h"
 #include "proto/answer.h"
 #include "proto/hash_slot.h"
 

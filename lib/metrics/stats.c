@@ -3,8 +3,8 @@
 #include "api/async.h"
 #include "api/blocking.h"
 #include "api/last_error.h"
-#include "api/snapshot.h"
 #include "env/log.h"
+#include "metrics/snapshot.h"
 
 static int take_stats(struct rli_client *client, rl_stats *stats)
 {

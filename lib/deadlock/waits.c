@@ -2,6 +2,7 @@
 /* waits.c - lists what the holders of one name are waiting for. */
 #include "api/blocking.h"
 #include "api/last_error.h"
+#include "deadlock/detector.h"
 
 int rl_find_waits(rl_client *client, const void *name, size_t name_len, rl_wait_cb *found, void *user_data, rl_report *report)
 {
@@ -11,6 +12,8 @@ int rl_find_waits(rl_client *client, const void *name, size_t name_len, rl_wait_
     rli_report_reset(report);
     if (!client || !found || rli_bad_name(name, name_len, client->base.env.prefix_len))
         return rli_conclude(RL_E_INVALID);
+    if (!rli_owner_calls)
+        return rli_conclude(rli_without_module(RL_FAULT_WITHOUT_OWNERS));
     int status = rli_enter_open(&client->base, &call);
     if (status)
         return rli_conclude(status);

@@ -1,11 +1,80 @@
 /* SPDX-License-Identifier: MIT */
 /* office.c - see office.h. */
-#include "api/office.h"
+#include "election/office.h"
 
 #include "api/async.h"
 #include "api/last_error.h"
+#include "api/loss_cause.h"
 
 #include <string.h>
+
+/* ---- The elections of a client ----------------------------------------------------------------------------------------------- */
+
+struct elections_state {
+    struct rli_feature feature;
+    struct rli_elections elections;
+};
+
+static struct rli_elections *elections_in(const void *state)
+{
+    return state ? &((struct elections_state *)(uintptr_t)state)->elections : NULL;
+}
+
+void rli_explain_event(const struct rli_client *client, const rl_election *election, const rl_election_event *event)
+{
+    if (event->kind == RL_ELECTION_FAILED) {
+        rli_cause_results(client, election->refusal->results);
+        (void)rli_conclude(event->status);
+    } else if (event->status) {
+        rli_cause_text(event->kind == RL_ELECTION_FREE ? "the leader's lock was not released" : "the leader's record was not read");
+        (void)rli_conclude(event->status);
+    } else if (event->kind == RL_ELECTION_STOP && event->reason == RL_STOP_NOT_RENEWED) {
+        if (rli_renewal_failure_status(&client->engine.keep.failure, rli_now()) == RL_OK)
+            rli_cause_text("it was not renewed in time (" RLI_LONGER_TTL ")");
+        else
+            rli_blame_renewal(client);
+        (void)rli_conclude(RL_LOST);
+    }
+}
+
+static void destroy(struct rli_feature *feature)
+{
+    rli_elections_free(elections_in(feature));
+}
+
+static void close_all(struct rli_feature *feature, rli_instant now)
+{
+    rli_elections_end(elections_in(feature), now);
+}
+
+static bool has_callback(const struct rli_feature *feature)
+{
+    return rli_elections_call(elections_in(feature));
+}
+
+static bool run_callback(struct rli_feature *feature)
+{
+    rl_election_event event;
+    rl_election *election = rli_elections_take(elections_in(feature), &event, rli_now());
+
+    if (!election)
+        return false;
+    rli_explain_event(feature->client, election, &event);
+    election->callback(election, &event, election->user_data);
+    return true;
+}
+
+static const struct rli_feature_calls calls = {sizeof(struct elections_state), destroy, close_all, has_callback, run_callback};
+
+struct rli_elections *rli_elections_find(const struct rli_client *client)
+{
+    return elections_in(rli_feature_find(client, &calls));
+}
+
+struct rli_elections *rli_elections_get(struct rli_client *client)
+{
+    return elections_in(rli_feature_get(client, &calls));
+}
 
 /* ---- In and out ------------------------------------------------------------------------------------------------------------------------ */
 
@@ -35,11 +104,12 @@ int rli_office_make(struct rli_client *client, const rl_election_options *theirs
     if (fault)
         return rli_invalid(rl_strfault(fault));
     request = rli_election_request(&options, client->env.fence);
-    wanted = rli_client_lock(client, &request, NULL);
+    struct rli_elections *elections = rli_elections_get(client);
+    wanted = elections ? rli_client_lock(client, &request, NULL) : NULL;
     if (!wanted)
         return RL_E_NO_MEMORY;
     wanted->ttl = rli_from_ms(options.lease_ms);
-    *ret_election = rli_election_new(&client->elections, &client->engine, &rules, rli_from_ms(options.retry_ms), wanted);
+    *ret_election = rli_election_new(elections, &client->engine, &rules, rli_from_ms(options.retry_ms), wanted);
     if (!*ret_election) {
         rli_lock_unref(wanted);
         return RL_E_NO_MEMORY;
@@ -53,6 +123,20 @@ int rli_office_make(struct rli_client *client, const rl_election_options *theirs
         memcpy((*ret_election)->herald.initial, options.value, options.value_len);
     client->handles++;
     return RL_OK;
+}
+
+static int fault_of_election(const struct rli_client *client, const void *theirs)
+{
+    rl_election_options options;
+    struct rli_term rules;
+    int rc = rli_election_options_read(theirs, &options);
+
+    return rc ? rli_fault_of_struct(rc) : rli_election_fault(&options, &client->env.terms, client->env.prefix_len, &rules);
+}
+
+int rl_election_find_fault(const char *urls, const rl_options *options, const rl_election_options *election)
+{
+    return election ? rli_find_fault(urls, options, fault_of_election, election, NULL) : RL_FAULT_SIZE;
 }
 
 int rl_async_election_new(rl_async *async, const rl_election_options *options, rl_election_cb *cb, void *user_data,

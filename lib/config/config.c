@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* config.c - parses config files and URL files. Clients that read different values from one file do not exclude each other, so a
  * line with two plausible readings is refused. Messages never quote a value: it may be a password. */
-#include "env/config.h"
+#include "config/config.h"
 
 #include <stddef.h>
 #include <string.h>

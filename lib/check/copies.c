@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* copies.c - finds the URLs that lead to one server, or to a server and its replica, from what rl_client_check has learned. */
-#include "api/copies.h"
+#include "check/copies.h"
 
 #include "proto/answer.h"
 

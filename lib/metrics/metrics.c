@@ -4,8 +4,8 @@
  * To add a family: a row in `families`, its line in the table of docs/observability.md, and a panel in share/. Its numbers are a field of one of the
  * structs that a snapshot has: one uint64_t, or an array with a label's value for each place that is shown. Rows without a name go on with the family
  * before them. */
-#include "api/snapshot.h"
 #include "env/text.h"
+#include "metrics/snapshot.h"
 
 #include <inttypes.h>
 #include <stdio.h>

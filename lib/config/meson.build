@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: MIT
+redlatch_sources += files(
+  'config.c',
+  'set.c',
+)

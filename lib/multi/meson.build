@@ -1,0 +1,4 @@
+# SPDX-License-Identifier: MIT
+redlatch_sources += files(
+  'multi.c',
+)

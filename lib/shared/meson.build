@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: MIT
+redlatch_sources += files(
+  'holders.c',
+  'shared.c',
+)

@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: MIT
+# The library as one file. The suite `smallest` runs on the build without modules, and `each_module` leaves out one at a time.
+amalgamation = custom_target(
+  'amalgamation',
+  output: 'redlatch.c',
+  command: [files('../../../packaging/amalgamate.py'), '@OUTDIR@'],
+  depends: redlatch_static_lib, # which changes whenever a source does
+  build_by_default: false,
+)
+omissions = {'smallest': []}
+foreach module : module_flags
+  omissions += {'smallest': omissions['smallest'] + '-D@0@=0'.format(module), module: ['-D@0@=0'.format(module)]}
+endforeach
+foreach name, flags : omissions
+  suite = name == 'smallest' ? 'smallest' : 'each_module'
+  one_file = declare_dependency(
+    include_directories: public_inc,
+    link_with: static_library(
+      name,
+      amalgamation,
+      c_args: [flags, name == 'smallest' ? ['-Os', '-DNDEBUG'] : '-O0', '-g0', '-Wno-shadow'], # one file's names are in the scope of the next
+      dependencies: [hiredis_dep, threads_dep],
+      override_options: 'warning_level=2',
+      build_by_default: false,
+    ),
+  )
+  test(
+    'modules_' + name,
+    executable(
+      'test_@0@_modules'.format(name),
+      'test_modules.c',
+      c_args: [flags, private_headers],
+      dependencies: [one_file, test_support_dep, cc.find_library('dl', required: false)],
+      build_by_default: false,
+    ),
+    args: redlatch_shared_lib,
+    suite: suite,
+    timeout: 600,
+  )
+  foreach topic : name == 'smallest' ? ['acquire', 'election', 'extend', 'fence', 'release', 'wait'] : []
+    program = executable(
+      'test_smallest_' + topic,
+      '../../integration/real/test_@0@.c'.format(topic),
+      dependencies: [one_file, test_support_dep],
+      build_by_default: false,
+    )
+    test(topic, program, suite: suite, timeout: 600)
+  endforeach
+endforeach

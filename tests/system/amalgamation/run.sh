@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# The one file of the release archive: the example that vendors it, its warnings, its global names, and the size of the README's program.
+#
+# usage: run.sh [--all]    --all optimizes with both compilers and TLS, too. Prints a line beginning with "ok: " for each thing that works.
+# CPPFLAGS and LDFLAGS may name another hiredis.
+set -euo pipefail
+root=$(realpath "$(dirname "$0")/../../..")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+strict=(-Wall -Wextra -Werror -Wredundant-decls) # The last finds a variable that two sources define.
+without_modules=(-DRL_WITH_{SENTINEL,CLUSTER,SHARED,MULTI,OWNERS}=0)
+read -ra other_hiredis <<<"${CPPFLAGS:-} ${LDFLAGS:-}"
+
+fail() {
+    echo "$*"
+    exit 1
+}
+
+tar -xf "$("$root/packaging/archive.sh" .)" --strip-components 1
+cp -r examples/vendored project
+cp -r amalgamation project/redlatch
+make -C project CFLAGS="-O0 ${strict[*]}"
+"$root/tests/system/takes_a_lock.sh" project/app
+! nm -g --defined-only project/redlatch.o | grep -vE ' rli?_\w+$' || fail 'a global name is outside rl_ and rli_'
+echo 'ok: a Makefile project vendors the file of the archive'
+
+# size_of LIMIT_KB FLAG...: builds the README's program, and checks its code and read-only data.
+size_of() {
+    gcc -Os -DNDEBUG -ffunction-sections -fdata-sections -Wl,--gc-sections "${strict[@]}" "${other_hiredis[@]}" "${@:2}" \
+        -Iamalgamation demo.c amalgamation/redlatch.c -lhiredis -pthread -o demo
+    bytes=$(size demo | awk 'NR == 2 { print $1 }')
+    if [[ $(gcc -dumpversion)-$(gcc -dumpmachine) == 12-x86_64-* ]]; then
+        [ "$bytes" -le $(($1 * 1000)) ] || fail "the README's program has $bytes bytes of text, more than $1 KB"
+    else
+        echo "skipped: the limit of $1 KB is for gcc 12 on x86-64"
+    fi
+}
+
+awk '/^```c$/ { inside = 1; next } inside && /^```$/ { exit } inside' README.md >demo.c
+size_of 290 -std=c11 "${without_modules[@]}"
+! nm demo | grep -E 'rli_(sentinel|cluster|shared|multi|slot_map|owner_judge|wait_begin|election_|finding)' ||
+    fail 'the smallest program has parts of features that it does not use'
+echo "ok: without modules the README's program has $bytes bytes of text"
+size_of 390
+nm demo | grep -q rli_slot_map || fail 'the check for parts of features looks for the wrong names'
+echo "ok: with all modules it has $bytes bytes of text"
+
+everything=("${strict[@]}" "${other_hiredis[@]}" -DRL_WITH_TLS=1 -DRL_WITH_EVENT=1 examples/outside/outside_loop.c amalgamation/redlatch.c
+    -Iamalgamation -lhiredis -lssl -lcrypto -levent_core -pthread -o on_libevent)
+builds=('clang -O0 -std=c11')
+[ "${1:-}" != --all ] || builds+=('clang -Os' 'clang -O2 -DNDEBUG' 'gcc -Os -DNDEBUG' 'gcc -O2 -std=c11')
+for build in "${builds[@]}"; do
+    $build "${everything[@]}"
+    "$root/tests/system/takes_a_lock.sh" ./on_libevent
+    echo "ok: $build, with TLS and libevent"
+done
+for compiler in gcc clang; do
+    for flags in "${without_modules[*]}" '-DRL_WITH_TLS=1 -DRL_WITH_EVENT=1'; do
+        # shellcheck disable=SC2086 # several flags
+        $compiler -fsyntax-only "${strict[@]}" ${CPPFLAGS:-} $flags amalgamation/redlatch.c
+    done
+done
+echo 'ok: gcc and clang with their default standard, and without -I'
