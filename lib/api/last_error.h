@@ -2,7 +2,8 @@
 /* last_error.h - the text behind rl_last_error.
  *
  * The code that knows the cause of a failure notes it. The public function then passes its status through rli_conclude, which
- * puts the two together, so a cause never outlives its call. Every status but RL_OK goes this way, exactly once. A call that succeeds touches none of this. */
+ * puts the two together, so a cause never outlives its call. Every status but RL_OK goes this way, exactly once.
+ * A call that succeeds touches none of this. */
 #ifndef RLI_LAST_ERROR_H
 #define RLI_LAST_ERROR_H
 

@@ -6,6 +6,7 @@
 #include "api/nested.h"
 
 #include "api/last_error.h"
+#include "api/loss_cause.h"
 #include "deadlock/detector.h"
 #include "deadlock/owners.h"
 #include "os/port.h"
@@ -181,6 +182,7 @@ static void tell_aliases(rl_lock *lock, const rl_event *event, void *event_data)
         if (!wants(alias, event))
             continue;
         now_telling(client, alias);
+        rli_explain_lock_event(alias->target, event); /* the callback before may have had a failure of its own */
         pthread_mutex_unlock(&client->mutex);
         data_of(alias)->on_event(alias, event, data_of(alias)->event_data);
         pthread_mutex_lock(&client->mutex);

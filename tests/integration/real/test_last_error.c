@@ -206,6 +206,39 @@ static void a_waiting_event_says_why(void **state)
     rl_client_free(client);
 }
 
+static void on_lost(rl_lock *lock, const rl_event *event, void *data)
+{
+    if (event->kind == RL_EVENT_LOST)
+        on_acquired(RL_LOST, lock, NULL, data);
+}
+
+/* The callback of the first handle makes a call that fails. */
+static void each_handle_is_told_why_its_lock_was_lost(void **state)
+{
+    (void)state;
+    rl_async *async = open_async(ts_server_url(P1), RL_TRUST_ALL);
+    rl_request request = request_for("a", 1);
+    struct result r, events[2] = {{.status = NOT_YET}, {.status = NOT_YET}};
+    rl_lock *locks[2];
+
+    request.on_event = on_lost;
+    for (int i = 0; i < 2; i++) {
+        request.event_data = &events[i];
+        await(async, rl_async_acquire(async, &request, on_acquired, &r, NULL), &r, RL_OK, "");
+        locks[i] = r.lock;
+    }
+    hold(P1, "rl:a", LONG);
+    await(async, rl_async_extend(locks[0], LONG, on_done, &r, NULL), &r, RL_LOST, "");
+    const char *why = rl_strreason(rl_lock_lost_reason(locks[0]));
+    if (events[0].status == NOT_YET)
+        await(async, RL_OK, &events[0], RL_LOST, why);
+    for (int i = 0; i < 2; i++) {
+        ts_check(is_explained(events[i].text, RL_LOST, why), "handle %d: %s", i, events[i].text);
+        rl_lock_free(locks[i]);
+    }
+    rl_async_free(async);
+}
+
 /* ---- Every exported function ----------------------------------------------------------------- */
 
 static void fail_without_a_client(void)
@@ -413,10 +446,9 @@ static void every_export_with_a_status_says_why(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(every_export_with_a_status_says_why),
-        REAL_TEST(callbacks_say_why_a_lock_is_busy_or_lost),
-        REAL_TEST(callbacks_say_why_the_servers_failed),
-        REAL_TEST(a_waiting_event_says_why),
+        REAL_TEST(every_export_with_a_status_says_why),       REAL_TEST(callbacks_say_why_a_lock_is_busy_or_lost),
+        REAL_TEST(callbacks_say_why_the_servers_failed),      REAL_TEST(a_waiting_event_says_why),
+        REAL_TEST(each_handle_is_told_why_its_lock_was_lost),
     };
     return REAL_RUN("last_error", tests);
 }
