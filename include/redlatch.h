@@ -405,7 +405,7 @@ RL_API RL_CHECK int rl_acquire_renewed(rl_client *client, const char *name, int6
  * repeated at once, also with wait_ms 0; so a server's restart is no failure. The same goes for an attempt that finds that the servers
  * were vouched for. A server in its grace period (enum rl_trust) counts as busy.
  * The call returns when a quorum has granted the lock. Nodes that are still being connected get it during later calls on the client, or at
- * once if the client has a thread because it renews locks.
+ * once if the client has started its thread.
  *
  * request: what to take; borrowed for the call.
  * report: (may be NULL) what each node answered to the attempt that gave the result, on success and failure alike.
@@ -477,7 +477,10 @@ enum { RL_NO_WAIT = 1 }; /* flag of rl_release_with */
 /* Releases the lock: deletes the key on each node where it still holds our token. Frees the handle, whatever the result, except after
  * RL_E_INVALID and RL_E_FORKED. rl_release(lock) is rl_release_with(lock, 0, NULL).
  *
- * flags: 0, or RL_NO_WAIT: the requests are written and their answers not waited for.
+ * A release that fails is sent again within the call, unless earlier ones are still undelivered. If it still fails, the client's thread is
+ * started, and goes on until the lease ends or the client is freed. If no thread can be started, later calls on the client do that.
+ *
+ * flags: 0, or RL_NO_WAIT: the requests are written and their answers not waited for, so a refusal may go unnoticed until the next call.
  * report: (may be NULL) what each node answered; rl_report_free_in_ms tells when the lock is surely free.
  *
  * Returns

@@ -46,13 +46,14 @@ static void judge(struct rli_release *m, struct rli_actions *out)
 {
     const struct rli_ballot *b = &m->ballot;
     uint32_t not_ours = b->other | b->absent, gone = b->yes | not_ours;
+    bool is_decided = !b->open || rli_count(gone | b->open) < m->terms->quorum;
 
     if (is_lost(m, not_ours, false))
         finish(m, RL_LOST, out);
-    else if (!b->open || rli_count(gone | b->open) < m->terms->quorum)
-        finish(m, final_verdict(m), out);
-    else if (rli_count(gone) >= m->terms->quorum && !is_lost(m, not_ours | b->open, true))
+    else if (b->open && rli_count(gone) >= m->terms->quorum && !is_lost(m, not_ours | b->open, true))
         finish(m, RL_OK, out); /* whatever the others say */
+    else if (is_decided && !(m->retries && final_verdict(m) == RL_E_NO_QUORUM))
+        finish(m, final_verdict(m), out);
 }
 
 static void start(struct rli_release *m, rli_instant now, struct rli_actions *out)
@@ -92,6 +93,14 @@ static int reread(const struct rli_release *m, rli_instant now, const struct rli
     return answer->outcome;
 }
 
+static void withdraw_failure(struct rli_ballot *b, uint32_t node)
+{
+    b->open |= b->failed & rli_bit(node);
+    b->failed &= ~b->open;
+    b->denied &= ~b->open;
+    b->apart &= ~b->open;
+}
+
 void rli_release_step(struct rli_release *m, rli_instant now, const struct rli_input *in, struct rli_actions *out)
 {
     struct rli_answer vote;
@@ -105,6 +114,8 @@ void rli_release_step(struct rli_release *m, rli_instant now, const struct rli_i
     case RLI_VOTE:
         vote = *in->answer;
         vote.outcome = reread(m, now, in->answer);
+        if (m->retries && in->answer->outcome == RL_NODE_YES)
+            withdraw_failure(&m->ballot, in->node);
         if (rli_ballot_count(&m->ballot, in->node, &vote))
             judge(m, out);
         break;

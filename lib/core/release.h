@@ -12,6 +12,7 @@ struct rli_release {
     bool unproved;        /* imported and never confirmed: e says nothing */
     bool lost;            /* the holder was told so already */
     bool no_wait;         /* at RLI_DEADLINE, given right after the flush: what was sent to q nodes is done */
+    bool retries;         /* A node that has failed is asked again, and may still vote YES until the deadline. */
 
     /* The machine's own. */
     bool started;

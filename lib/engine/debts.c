@@ -8,7 +8,7 @@
 
 #include <errno.h>
 
-static const rli_span backoff_first = 100 * RLI_MS, backoff_most = 5000 * RLI_MS, memory_retry = 100 * RLI_MS;
+static const rli_span backoff_first = 100 * RLI_MS, backoff_most = 800 * RLI_MS, memory_retry = 100 * RLI_MS;
 static const rli_span route_retry = 25 * RLI_MS;
 
 static struct rli_debt *debt_due(struct rli_timer *timer)

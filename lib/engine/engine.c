@@ -54,6 +54,15 @@ bool rli_engine_has_busy_task(const struct rli_engine *engine)
     return false;
 }
 
+bool rli_engine_quorum_takes_releases(const struct rli_engine *engine)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < engine->env->terms.nodes; i++)
+        count += !rli_debts_any(&engine->debts[i]) && !engine->debts[i].under_way;
+    return count >= engine->env->terms.quorum;
+}
+
 void rli_engine_hurry(struct rli_engine *engine, rli_instant now)
 {
     for (uint32_t i = 0; i < engine->env->terms.nodes; i++) {

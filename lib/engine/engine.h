@@ -21,6 +21,9 @@ RLI_COLD void rli_engine_tick(struct rli_engine *engine, rli_instant now);
 void rli_engine_add_task(struct rli_engine *engine, struct rli_task *task);
 bool rli_engine_has_busy_task(const struct rli_engine *engine);
 
+/* Is there a quorum of nodes that are owed no release that has failed? */
+bool rli_engine_quorum_takes_releases(const struct rli_engine *engine);
+
 /* The releases that are owed are due now: the client ends. */
 void rli_engine_hurry(struct rli_engine *engine, rli_instant now);
 

@@ -63,6 +63,19 @@ static void op_vote(struct rli_op *op, const struct rli_round *round, uint32_t n
     }
 }
 
+/* A release that was sent again has deleted the key, and its caller may still be waiting for that (S6.7). Any other answer is of no use
+ * to the caller, since it does not tell what became of the first try. */
+RLI_COLD static void tell_releaser(const struct rli_round *round, uint32_t node, struct rli_answer *answer, rli_instant now)
+{
+    const struct rli_engine *engine = engine_of(round);
+    struct rli_op *op = engine->env->on_loop ? NULL : engine->running; /* A blocking client has one for each thread. */
+
+    while (op && (op->type != RLI_OP_RELEASE || op->lock != round->slots->lock || !op->machine.release.retries))
+        op = op->next;
+    if (op && op->round)
+        op_vote(op, op->round, node, answer, now);
+}
+
 /* May the server's counter be below the lock's fencing token (design 5, step 5)? A grant that the acquisition still waits for is
  * confirmed instead. A server whose release finds our key has granted it, or has had a top-up. */
 static bool has_missed_fence(const struct rli_round *round, const struct rli_answer *answer)
@@ -105,6 +118,8 @@ RLI_HOT static void count_vote(struct rli_request *request, struct rli_answer *a
         op_vote(round->op, round, node, answer, now);
     else if (round->renewal)
         rli_keep_reclaimed(&engine_of(round)->keep, round, node, answer);
+    else if (round->debt && answer->outcome == RL_NODE_YES)
+        tell_releaser(round, node, answer, now);
     else
         late_vote(round, node, answer, now);
     round->open &= ~rli_bit(node); /* only now, so that the round has lived through all this */

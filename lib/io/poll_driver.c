@@ -53,14 +53,22 @@ static bool driver_may_wait_on(const struct rli_poll *poll)
     return poll->driven_until <= rli_engine_deadline(poll->pump.engine);
 }
 
-/* Until when the keeper should drive though no deadline has come: for answers about renewed locks, for an election, or for a connection in the
+/* Does a release that is sent again wait for its answer, or for this node's connection? */
+static bool repeats_release(const struct rli_engine *engine, const struct rli_node *node)
+{
+    const struct rli_debts *debts = &engine->debts[node->voter];
+
+    return debts->under_way || (rli_debts_any(debts) && rli_node_is_in_the_making(node));
+}
+
+/* Until when the keeper should drive though no deadline has come: for answers about renewed locks or repeated releases, for an election, or for a connection in the
  * making that something waits for, so that a lock won without that node comes to it all the same. RLI_GONE = not at all. */
 RLI_COLD static rli_instant keeper_drives_until(const struct rli_poll *poll)
 {
     const struct rli_engine *engine = poll->pump.engine;
 
     for (uint32_t i = 0; i < node_count(poll); i++)
-        if (rli_node_is_awaited(node_at(poll, i)) ||
+        if (rli_node_is_awaited(node_at(poll, i)) || repeats_release(engine, node_at(poll, i)) ||
             (node_at(poll, i)->dropped && node_at(poll, i)->state != RLI_NODE_OFF && rli_keep_needs_connections(&engine->keep)))
             return RLI_NEVER; /* it has a deadline */
     if (rli_engine_has_busy_task(engine))

@@ -89,6 +89,8 @@ static struct trial trial_of(const char *what, const ts_step *script)
     return t;
 }
 
+static const ts_step honest[] = {TS_SERVE(-1), TS_END};
+
 /* As the only node, and greeted with HELLO 2: what is noise in RESP2 may be an answer in RESP3. `answers`: something comes of each request, so that no
  * time has to run out, however busy the machine is. */
 static void alone(struct trial *t, bool answers)
@@ -160,6 +162,13 @@ static void check_trial_at(int line, const struct trial *t, int status, int outc
         ts_fail_at(__FILE__, line, "%s: %s after %lld ms, outcome %d, errno %d, \"%s\"; expected %s, %d", t->what,
                    rl_strstatus(t->status), (long long)t->took, (int)t->said.outcome, (int)t->said.sys_errno,
                    t->said.text ? t->said.text : "", rl_strstatus(status), outcome);
+}
+
+/* S6.7: no earlier answer has counted, so the release went on until the server, honest at last, had got that many scripts. */
+static void check_repeated(const struct trial *t, int scripts)
+{
+    check_trial(t, RL_OK, RL_NODE_YES, 1000);
+    ts_equal(ts_hostile_count(t->hostile, "EVALSHA"), scripts);
 }
 
 static void end_client(struct trial *t)
@@ -277,6 +286,9 @@ static void noise_alone(enum stage stage)
         int64_t until = 0;
         write_script(script, &noises[i], stage);
         struct trial t = trial_of(noises[i].what, script);
+        bool recovers = stage == AT_RELEASE && !noises[i].unended;
+        if (recovers)
+            ts_hostile_script(t.hostile, 1, honest);
         memory_watch();
         alone(&t, !noises[i].unended);
         if (stage == AT_HELLO)
@@ -296,7 +308,10 @@ static void noise_alone(enum stage stage)
             else
                 release(&t);
         }
-        check_noise(&t, &noises[i], stage, until);
+        if (recovers)
+            check_repeated(&t, 2);
+        else
+            check_noise(&t, &noises[i], stage, until);
         end_client(&t);
         memory_check(t.what);
         end(&t);
@@ -356,7 +371,7 @@ static void noise_among_honest_ones(void **state)
 
 struct reply {
     const char *bytes;
-    int set, extend, release; /* what the calls return at N = 1 */
+    int set, extend, release; /* what that answer alone makes of the calls at N = 1 */
 };
 
 static const struct reply replies[] = {
@@ -402,14 +417,14 @@ static const struct reply replies[] = {
 };
 enum { REPLIES = sizeof replies / sizeof replies[0] };
 
-/* A lock of a server that answers the release, or the extension, like that. */
+/* A lock of a server that answers the first release or extension like that. */
 static struct trial held(const char *bytes)
 {
     struct trial t = trial_of(bytes, NULL);
     alone(&t, true);
     acquire(&t);
     check_trial(&t, RL_OK, RL_NODE_YES, 0);
-    ts_hostile_answer(t.hostile, "EVALSHA", bytes);
+    ts_hostile_answer_once(t.hostile, "EVALSHA", bytes);
     return t;
 }
 
@@ -439,7 +454,10 @@ static void wrong_types(void **state)
 
         t = held(r->bytes);
         release(&t);
-        check_trial(&t, r->release, -1, 0);
+        if (r->release == RL_E_NO_QUORUM)
+            check_repeated(&t, 2);
+        else
+            check_trial(&t, r->release, -1, 0);
         ts_check((rl_report_free_in_ms(t.report) == 0) == (t.status >= 0), "%s: free in %lld ms", t.what,
                  (long long)rl_report_free_in_ms(t.report));
         end(&t);
@@ -536,7 +554,6 @@ static void answer_too_many(void **state)
     (void)state;
     static const ts_step one[] = {TS_SERVE_UNTIL("SET"), TS_EXPECT("SET"), TS_SEND("+OK\r\n+OK\r\n"), TS_READ_TO_END, TS_END};
     static const ts_step endless[] = {TS_SERVE_UNTIL("SET"), TS_EXPECT("SET"), TS_REPEAT("+OK\r\n", -1), TS_READ_TO_END, TS_END};
-    static const ts_step honest[] = {TS_SERVE(-1), TS_END};
     for (int i = 0; i < 2; i++) {
         struct trial t = trial_of(i ? "endless answers" : "one too many", honest);
         ts_hostile_script(t.hostile, 0, i ? endless : one);
@@ -850,11 +867,14 @@ static void cut_within_an_answer(void **state)
         alone(&t, true);
         acquire(&t);
         check_trial(&t, RL_OK, RL_NODE_YES, 0);
-        if (i % 4 < 2)
+        if (i % 4 < 2) {
             extend(&t);
-        else
+            check_trial(&t, RL_E_NO_QUORUM, -1, 0);
+        } else {
+            ts_hostile_script(t.hostile, 2, honest);
             release(&t);
-        check_trial(&t, RL_E_NO_QUORUM, -1, 0);
+            check_repeated(&t, 3);
+        }
         end(&t);
     }
 }
@@ -918,7 +938,7 @@ static void writes_to_a_dead_connection(void **state)
     end(&t);
 }
 
-/* Hangs up on a holder: extend and release are sent once more on a new connection, and then it is enough. */
+/* Hangs up on a holder: an extension is sent once more on a new connection, and a release until it arrives. */
 static void ends_at_extend_and_release(void **state)
 {
     (void)state;
@@ -937,9 +957,9 @@ static void ends_at_extend_and_release(void **state)
         ts_check(rl_lock_remaining_ms(t.lock) > LONG / 2, "lost");
         int sent = ts_hostile_count(t.hostile, "EVALSHA");
         ts_between(sent, 1, 2);
+        ts_hostile_script(t.hostile, sent + 3, honest);
         release(&t);
-        check_trial(&t, RL_E_NO_QUORUM, -1, 0);
-        ts_between(ts_hostile_count(t.hostile, "EVALSHA") - sent, 0, 3);
+        check_repeated(&t, sent + 4);
         end(&t);
     }
 }
@@ -1043,7 +1063,8 @@ static void noscript_for_ever(void **state)
     for (int i = 0; i < 4; i++) {
         struct trial t = trial_of("NOSCRIPT", NULL);
         ts_hostile_answer(t.hostile, "EVALSHA", "-NOSCRIPT No matching script. Please use EVAL.\r\n");
-        ts_hostile_answer(t.hostile, "EVAL", evals[i / 2]);
+        ts_hostile_answer_once(t.hostile, "EVAL", evals[i / 2]);
+        ts_hostile_answer_once(t.hostile, "EVAL", evals[i / 2]);
         if (i % 2)
             among_honest_ones(&t);
         else
@@ -1057,10 +1078,10 @@ static void noscript_for_ever(void **state)
             ts_equal(ts_hostile_count(t.hostile, "EVAL"), 1);
         }
         release(&t);
-        check_trial(&t, i % 2 ? RL_OK : RL_E_NO_QUORUM, i % 2 ? -1 : RL_NODE_ERROR, 0);
+        check_trial(&t, RL_OK, -1, 1000);
         if (i % 2 == 0) {
-            ts_equal(ts_hostile_count(t.hostile, "EVALSHA"), 2);
-            ts_equal(ts_hostile_count(t.hostile, "EVAL"), 2);
+            check_repeated(&t, 3);
+            ts_equal(ts_hostile_count(t.hostile, "EVAL"), 3);
         }
         end(&t);
         check_gone("rl:job");

@@ -696,6 +696,132 @@ static void released_after_a_while(void **state)
     ts_equal(rl_release_after(lock, 100, NULL), RL_E_CLOSED);
 }
 
+/* ---- S6.7: a release that fails is sent again -------------------------------------------------- */
+
+static const char read_only[] = "-READONLY You can't write against a read only replica.\r\n";
+
+static void a_release_is_repeated_within_the_call(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(P1);
+    rl_client *client = patient(ts_proxy_url(proxy));
+    rl_report *report = new_report();
+    rl_lock *lock = taken(client, "k", LONG);
+    int threads = ts_thread_count();
+
+    (void)state;
+    ts_proxy_answer(proxy, "EVALSHA", 2, read_only);
+    ts_equal(rl_release_with(lock, 0, report), RL_OK);
+    ts_equal(said(report, 0).outcome, RL_NODE_YES);
+    ts_equal(rl_report_free_in_ms(report), 0);
+    assert_false(ts_exists(P1, "rl:k"));
+    ts_equal(ts_thread_count(), threads);
+    rl_report_free(report);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
+enum { BRIEF = 250 /* ms: a node timeout */ };
+enum trouble { REFUSED, READ_ONLY, SILENT, TROUBLES };
+
+/* Returns a client whose release of "k" has failed, and will until the proxy is cleared. */
+static rl_client *fail_to_release(ts_proxy *proxy, enum trouble trouble)
+{
+    rl_client *client = hasty(ts_proxy_url(proxy), BRIEF);
+    rl_lock *lock;
+
+    ts_equal(rl_acquire(client, "k", LONG, LONG, &lock), RL_OK);
+    ts_sleep_ms(15); /* It is then released by the script on every server (S6.6). */
+    ts_proxy_refuse(proxy, trouble == REFUSED);
+    ts_proxy_drop(proxy, TS_UP, trouble == SILENT);
+    if (trouble == REFUSED)
+        ts_proxy_reset(proxy);
+    if (trouble == READ_ONLY)
+        ts_proxy_answer(proxy, "EVALSHA", -1, read_only);
+    int64_t began = ts_mono_ms();
+
+    ts_equal(rl_release(lock), RL_E_NO_QUORUM);
+    ts_took(ts_mono_ms() - began, 0, 2 * BRIEF + ts_held_up_ms());
+    return client;
+}
+
+static bool is_released(void *unused)
+{
+    (void)unused;
+    return !ts_exists(P1, "rl:k");
+}
+
+static void a_failed_release_needs_no_further_call(void **state)
+{
+    (void)state;
+    for (enum trouble trouble = REFUSED; trouble < TROUBLES; trouble++) {
+        ts_proxy *proxy = ts_proxy_to(P1);
+        rl_client *client = fail_to_release(proxy, trouble);
+        int64_t began = ts_mono_ms();
+
+        assert_true(ts_exists(P1, "rl:k"));
+        ts_proxy_clear(proxy);
+        ts_check(ts_eventually(LONG / 2, is_released, NULL), "trouble %d: the release was not sent again", trouble);
+        ts_took(ts_mono_ms() - began, 0, 1000 + 3 * BRIEF + ts_held_up_ms());
+        rl_client_free(client);
+        ts_proxy_stop(proxy);
+    }
+}
+
+/* A program that releases many locks during an outage must not wait a node timeout for each. */
+static void only_the_first_failed_release_waits(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(P1);
+    rl_client *client = patient(ts_proxy_url(proxy));
+    rl_lock *first = taken(client, "first", LONG), *second = taken(client, "k", LONG);
+
+    (void)state;
+    ts_sleep_ms(15);                                          /* They are then released by the script on every server (S6.6). */
+    ts_proxy_answer(proxy, "EVALSHA", 6, "-ERR not now\r\n"); /* A call that waited would outlast these. */
+    ts_equal(rl_release_with(first, RL_NO_WAIT, NULL), RL_OK);
+    rl_lock_free(taken(client, "behind its answer", LONG));
+    ts_equal(rl_release(second), RL_E_NO_QUORUM);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
+static void a_client_ends_with_a_release_pending(void **state)
+{
+    (void)state;
+    for (enum trouble trouble = REFUSED; trouble < TROUBLES; trouble++) {
+        ts_proxy *proxy = ts_proxy_to(P1);
+        rl_client *client = fail_to_release(proxy, trouble);
+        int64_t began = ts_mono_ms();
+
+        rl_client_free(client);
+        ts_took(ts_mono_ms() - began, 0, 1000 + ts_held_up_ms());
+        assert_true(ts_del(P1, "rl:k"));
+        ts_proxy_stop(proxy);
+    }
+}
+
+static int use_inherited_client(int out, void *client)
+{
+    rl_lock *lock;
+    int status = rl_acquire(client, "other", LONG, 0, &lock);
+
+    (void)out;
+    rl_client_free(client);
+    return status != RL_E_FORKED;
+}
+
+static void a_child_leaves_a_pending_release_to_its_parent(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(P1);
+    rl_client *client = fail_to_release(proxy, READ_ONLY);
+
+    (void)state;
+    ts_equal(ts_fork(use_inherited_client, client, NULL, 0, NULL), 0);
+    ts_proxy_clear(proxy);
+    ts_check(ts_eventually(LONG / 2, is_released, NULL), "the release was not sent again");
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -730,6 +856,11 @@ int main(void)
         REAL_TEST(an_imported_lock_is_extended_and_released),
         REAL_TEST(an_imported_lock_that_nobody_holds),
         REAL_TEST(tokens_of_another_form),
+        REAL_TEST(a_release_is_repeated_within_the_call),
+        REAL_TEST(a_failed_release_needs_no_further_call),
+        REAL_TEST(only_the_first_failed_release_waits),
+        REAL_TEST(a_client_ends_with_a_release_pending),
+        REAL_TEST(a_child_leaves_a_pending_release_to_its_parent),
     };
     return REAL_RUN("release", tests);
 }

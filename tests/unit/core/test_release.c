@@ -525,6 +525,42 @@ static void a_node_that_was_sent_nothing_counts_as_free(void **state)
     }
 }
 
+static struct run *retrying(struct run *r, uint32_t nodes)
+{
+    prepare(r, nodes, all_left)->m.retries = true;
+    begin(r);
+    return r;
+}
+
+/* S6.7: "absent" to a later try does not tell whether the first one deleted the key, or the lock was lost. */
+static void only_a_deletion_makes_up_for_a_failure(void **state)
+{
+    struct run r;
+    (void)state;
+    vote(retrying(&r, 3), 0, YES);
+    vote(&r, 1, ERROR);
+    vote(&r, 2, DIED);
+    assert_quiet(&r);
+    vote(&r, 0, YES);
+    vote(&r, 1, ABSENT);
+    assert_quiet(&r);
+    vote(&r, 2, YES);
+    assert_finished(&r, RL_OK);
+}
+
+static void retries_end_at_the_deadline_or_a_refusal(void **state)
+{
+    struct run r;
+    (void)state;
+    vote(retrying(&r, 1), 0, UNSENT);
+    assert_quiet(&r);
+    wake(&r);
+    assert_finished(&r, RL_E_NO_QUORUM);
+    assert_true(r.now == T0 + r.terms.node_timeout);
+    vote(retrying(&r, 1), 0, DENIED);
+    assert_finished(&r, RL_E_AUTH);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -547,6 +583,8 @@ int main(void)
         cmocka_unit_test(without_waiting_early_answers_count),
         cmocka_unit_test(what_comes_at_the_wrong_time_changes_nothing),
         cmocka_unit_test(a_second_answer_does_not_count),
+        cmocka_unit_test(only_a_deletion_makes_up_for_a_failure),
+        cmocka_unit_test(retries_end_at_the_deadline_or_a_refusal),
     };
     return cmocka_run_group_tests_name("release", tests, NULL, NULL);
 }

@@ -121,10 +121,10 @@ static void a_lost_connection_ends_what_was_under_way(void **state)
 
 /* ---- Trouble ---------------------------------------------------------------------------------------------------------------------------- */
 
-/* Answered with errors: one is sent as a look, after a pause that doubles from 100 ms to 5 s, give or take a fifth. To the instant. */
+/* Answered with errors: one is sent as a look, after a pause that doubles from 100 ms to 800 ms, give or take a fifth. To the instant. */
 static void the_pause_doubles(void **state)
 {
-    static const int64_t pauses[] = {100, 200, 400, 800, 1600, 3200, 5000, 5000};
+    static const int64_t pauses[] = {100, 200, 400, 800, 800, 800};
     (void)state;
     for (int most = 0; most < 2; most++) {
         begin();
@@ -219,7 +219,7 @@ static void a_long_trouble(void **state)
         else
             tick();
     }
-    assert_in_range(scripts, RLI_DEBTS_WINDOW + 5, RLI_DEBTS_WINDOW + 10);
+    assert_in_range(scripts, RLI_DEBTS_WINDOW + 12, RLI_DEBTS_WINDOW + 18);
     rli_instant over = fake.now;
     for (int left = 1000; left > 0;) {
         int count = sent_count();
@@ -227,7 +227,7 @@ static void a_long_trouble(void **state)
         left -= count;
         if (!count)
             pass(MS);
-        assert_true(fake.now <= over + 6000 * MS);
+        assert_true(fake.now <= over + 1000 * MS);
     }
     assert_false(owes());
     end();
