@@ -18,10 +18,25 @@ case ${1-} in
 esac
 [ "$kind" != tls ] || packages_need openssl libssl-dev
 
+# Ninja counts its steps in lines that begin with [done/total]. A terminal gets that count, kept current on one line.
+show_progress() {
+    local line
+    while IFS= read -r line; do
+        if [[ -t 1 && $line =~ ^\[([0-9]+)/([0-9]+)\] ]]; then
+            printf '\r  step %s of %s ' "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+        fi
+    done
+    [ ! -t 1 ] || printf '\r%20s\r' ''
+}
+
+case $kind in
+sentinel | cluster) target=examples/failover ;;
+*) target=examples/quickstart ;;
+esac
 echo 'Building (into build/quickstart) ...'
 log=$(mktemp)
-if ! { [ -e build/quickstart/build.ninja ] || meson setup build/quickstart -Dtests=disabled; } >"$log" 2>&1 ||
-    ! meson compile -C build/quickstart >>"$log" 2>&1; then
+if ! { [ -e build/quickstart/build.ninja ] || meson setup build/quickstart -Dtests=disabled -Doptimization=0; } >"$log" 2>&1 ||
+    ! NINJA_STATUS='[%f/%t] ' ninja -C build/quickstart "$target" 2>&1 | tee -a "$log" | show_progress; then
     cat "$log"
     rm -f "$log"
     exit 1
