@@ -6,8 +6,8 @@ usage: embed.py TABLE.c DEPFILE    the C table of the scripts in proto/script.h,
        embed.py --expand DIR       each script with its includes and comments, for reading and for luacheck
 
 A line `--#include NAME` is replaced by include/NAME.lua, unless that is already in scope. It may stand at the top level,
-or indented in the body of a top-level function. RLI_MOST_LEAD is replaced by its value in core/quorum.h. Indentation,
-blank lines and comment lines are not embedded, so a string may not span lines.
+or indented in the body of a top-level function. RLI_MOST_LEAD is replaced by its value in core/quorum.h. Comments, blank
+lines and needless spaces are not embedded, so a string may not span lines.
 """
 
 from __future__ import annotations
@@ -64,10 +64,15 @@ def c_string(text: str) -> str:
     return '"' + re.sub(r'([\\"?])', r"\\\1", text).replace("\n", r"\n") + '"'
 
 
+def compact(line: str) -> str:
+    """Keeps strings, and the spaces that separate two words, two minus signs, or a number and a dot."""
+    pattern = r"""('(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|(?<=\w) (?=\w)|(?<=-) (?=-)|(?<=\d) (?=\.)|(?<=\.) (?=[\d.]))|--.*| """
+    return re.sub(pattern, lambda found: found[1] or "", line.strip())
+
+
 def table_entry(name: str) -> str:
     path = SCRIPTS[name.lower()]
-    stripped = (line.strip() for line in expand(path))
-    lines = [line + "\n" for line in stripped if line and not line.startswith("--")]
+    lines = [line + "\n" for line in map(compact, expand(path)) if line]
     text = "".join(lines).encode("utf-8")
     literals = "".join(f"\n        {c_string(line)}" for line in lines)
     if path.parent.name in MODULE_OF_FOLDER:

@@ -465,7 +465,7 @@ static void scripts_compare_before_they_write(void **state)
     (void)state;
     for (unsigned i = 0; i <= RLI_SCRIPT_RENEW; i++) { /* those without a fence */
         static const char *const comparisons[] = {
-            [RLI_SCRIPT_RELEASE] = "== ARGV[1]", [RLI_SCRIPT_EXTEND] = "~= ARGV[1]", [RLI_SCRIPT_RENEW] = "== ARGV[2 * i - 1]"};
+            [RLI_SCRIPT_RELEASE] = "==ARGV[1]", [RLI_SCRIPT_EXTEND] = "~=ARGV[1]", [RLI_SCRIPT_RENEW] = "==ARGV[2*i-1]"};
         const char *text = rli_scripts[i].text, *compare = strstr(text, comparisons[i]), *get = strstr(text, "'GET'");
         const char *del = strstr(text, "'DEL'"), *pexpire = strstr(text, "'PEXPIRE'");
         assert_true(get && compare && get < compare);
