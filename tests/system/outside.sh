@@ -91,6 +91,7 @@ by_subproject() {
     if [ "$kind" = static ]; then
         cp packaging/redlatch.wrap "$project/subprojects"
         meson dist -C "$work/$kind" --no-tests
+        tar -tf "$work/$kind"/meson-dist/*.tar.xz | grep '/amalgamation/redlatch.c$' || fail 'meson dist leaves the one file out'
         cp "$work/$kind"/meson-dist/*.tar.xz "$project/subprojects/packagefiles"
     else
         printf '[wrap-git]\nurl = file://%s\nrevision = main\n' "$sources" >"$project/subprojects/redlatch.wrap"
@@ -135,6 +136,23 @@ by_fetch_content() {
     echo "ok: CMake's FetchContent, $kind"
 }
 
+lacks_cluster() {
+    ! nm "$1" | grep -w rli_cluster || fail "$1 contains a module that was left out"
+    nm "$1" | grep -w rli_sentinel || fail "$1 lacks a module that was not left out"
+}
+
+without_a_module() {
+    local build=$work/without-cluster
+    ! meson setup "$work/refused" "$sources" -DRL_WITH_CLUSTER=0 >"$work/out" || fail 'a shared library without a module is not refused'
+    grep 'needs -Ddefault_library=static' "$work/out"
+    meson setup "$build" "$sources" -Ddefault_library=static -Doptimization=0 -Dtls=disabled -DRL_WITH_CLUSTER=0
+    meson compile -C "$build"
+    "${CC:-cc}" -Iinclude examples/outside/outside.c "$build/lib/libredlatch.a" -lhiredis -pthread -o "$build/outside"
+    runs "$build/outside"
+    lacks_cluster "$build/outside"
+    echo 'ok: a static library without a module'
+}
+
 # In a parent that has a hiredis target of its own; with the options off, and one that cannot be met.
 by_add_subdirectory() {
     local project=$work/subdirectory
@@ -152,9 +170,10 @@ END
     ! cmake -S "$project" -B "$project/refused" -DREDLATCH_TLS=ON -DCMAKE_DISABLE_FIND_PACKAGE_OpenSSL=ON >"$work/out" 2>&1 ||
         fail 'TLS without OpenSSL is not refused'
     grep 'REDLATCH_TLS needs OpenSSL' "$work/out"
-    cmake -S "$project" -B "$project/build" -G Ninja -DREDLATCH_TLS=OFF -DREDLATCH_EVENT=OFF -DREDLATCH_USDT=OFF
+    cmake -S "$project" -B "$project/build" -G Ninja -DREDLATCH_TLS=OFF -DREDLATCH_EVENT=OFF -DREDLATCH_USDT=OFF -DRL_WITH_CLUSTER=0
     cmake --build "$project/build"
     runs "$project/build/outside"
+    lacks_cluster "$project/build/outside"
     ! ldd "$project/build/outside" | grep libssl || fail 'REDLATCH_TLS=OFF links OpenSSL'
     echo "ok: CMake's add_subdirectory"
 }
@@ -171,3 +190,4 @@ for kind in shared static; do
     by_subproject "$kind"
 done
 ! command -v cmake >/dev/null || by_add_subdirectory
+without_a_module
