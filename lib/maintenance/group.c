@@ -132,8 +132,11 @@ bool rli_group_add_shard(struct rli_group *group, struct rli_server *server, con
             continue;
         struct rli_primary address = read_node_address(field[ADDRESS], by_name, rli_session_scope(&server->session));
         snprintf(address.id, sizeof address.id, "%s", field[ID]);
+        uint32_t index = group->count;
         if (!add(group, server->m, &address))
             return false;
+        if (group->count > index)
+            group->members[index].last_resort = strstr(field[FLAGS], "nofailover");
     }
     return true;
 }
@@ -156,4 +159,26 @@ void rli_group_read(struct rli_group *group, struct rli_maintenance *m)
             (void)rli_server_info(&server, &member->info);
         rli_server_close(&server);
     }
+}
+
+bool rli_exchange(struct rli_maintenance *m, struct rli_exchange *exchange)
+{
+    enum rli_target target = exchange->to == RLI_TO_SENTINEL ? RLI_TARGET_SENTINEL : RLI_TARGET_LISTED;
+    struct rli_command command;
+    struct rli_server server;
+
+    rli_command_begin(&command);
+    for (const char *const *word = exchange->words; *word; word++)
+        rli_arg_word(&command, *word);
+    bool done = (exchange->to == RLI_TO_MEMBER ? rli_member_open(&server, m, exchange->address)
+                                               : rli_server_open(&server, m, target, exchange->address)) &&
+                (!exchange->only_queue || rli_server_call(&server, "MULTI", NULL)) && rli_server_run(&server, &command, NULL) &&
+                (server.session.size < sizeof exchange->texts || rli_give_reason(m, "%s: the reply is too long", server.name));
+    exchange->refused = server.session.count && server.session.type == RLI_ERROR;
+    exchange->count = done ? server.session.count : 0;
+    exchange->texts[0] = '\0';
+    if (exchange->count)
+        memcpy(exchange->texts, server.session.texts, server.session.size);
+    rli_server_close(&server);
+    return done;
 }

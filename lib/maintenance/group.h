@@ -15,5 +15,6 @@ bool rli_group_add_shard(struct rli_group *group, struct rli_server *server, con
 bool rli_member_open(struct rli_server *server, struct rli_maintenance *m, const struct rli_primary *address);
 /* Fills `info` of every member. */
 void rli_group_read(struct rli_group *group, struct rli_maintenance *m);
+bool rli_exchange(struct rli_maintenance *m, struct rli_exchange *exchange);
 
 #endif

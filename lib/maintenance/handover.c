@@ -10,6 +10,7 @@
 static const rli_span poll_interval = 25 * RLI_MS, replication_limit = 2000 * RLI_MS;
 static const rli_span failover_limit = 10000 * RLI_MS; /* A cluster abandons a manual failover after 5 s. */
 static const rli_span limit_after_failure = 2000 * RLI_MS, settling_limit = 5000 * RLI_MS;
+static const char earlier_failover[] = "an earlier failover was under way, or no client had noticed it";
 
 struct shard {
     struct rli_primary primary;
@@ -53,7 +54,7 @@ static bool list_members(struct shard *shard, struct rli_server *server)
     struct rli_group *group = &shard->group;
 
     if (is_plain(m))
-        return true;
+        return rli_group_add_listed(group, m);
     group->members[group->count++].address = shard->primary;
     return group->epoch < 0 ? rli_group_add_shard(group, server, &shard->primary) : rli_group_add_replicas(group, m);
 }
@@ -97,16 +98,29 @@ static bool put_primary_first(struct shard *shard, struct rli_server *server, co
     return rli_give_reason(server->m, "%s is not among the listed servers, or has just restarted", server->name);
 }
 
-static bool offsets_are_reliable(struct rli_maintenance *m, const struct rli_group *group)
+static bool offset_is_reliable(struct rli_maintenance *m, const struct rli_group *group, const struct rli_member *member)
 {
-    const struct rli_member *member;
-    const char *flaw = rli_group_flaw(group, &member);
+    const char *flaw = rli_member_flaw(group, member);
     char name[RLI_ENDPOINT];
 
-    if (!flaw)
-        return true;
     rli_name_address(&member->address, name);
-    return rli_give_reason(m, "%s %s", name, flaw);
+    return !flaw || rli_give_reason(m, "%s %s", name, flaw);
+}
+
+static bool offsets_are_reliable(struct rli_maintenance *m, const struct rli_group *group)
+{
+    for (uint32_t i = 0; i < group->count; i++)
+        if (!offset_is_reliable(m, group, &group->members[i]))
+            return false;
+    return true;
+}
+
+/* The server must be closed even if this fails. */
+static bool open_shard(struct rli_maintenance *m, struct shard *shard, struct rli_server *server, struct rli_server_info *ret_info)
+{
+    shard->group.epoch = epoch_of(m, &shard->primary);
+    return (is_plain(m) ? rli_server_open(server, m, RLI_TARGET_URL, NULL) : rli_member_open(server, m, &shard->primary)) &&
+           list_members(shard, server) && rli_server_info(server, ret_info);
 }
 
 static bool save_shard(struct rli_maintenance *m, struct shard *shard)
@@ -114,10 +128,7 @@ static bool save_shard(struct rli_maintenance *m, struct shard *shard)
     struct rli_server server;
     struct rli_server_info info;
 
-    shard->group.epoch = epoch_of(m, &shard->primary);
-    bool saved = (is_plain(m) ? rli_server_open(&server, m, RLI_TARGET_URL, NULL) : rli_member_open(&server, m, &shard->primary)) &&
-                 list_members(shard, &server) && rli_server_info(&server, &info) &&
-                 rli_save_canaries(&server, &info, &shard->saved, 1, false);
+    bool saved = open_shard(m, shard, &server, &info) && rli_save_canaries(&server, &info, &shard->saved, 1, false);
     if (saved) {
         memcpy(shard->group.replid, info.replid, sizeof info.replid);
         read_members(m, &shard->group);
@@ -127,12 +138,18 @@ static bool save_shard(struct rli_maintenance *m, struct shard *shard)
     return saved;
 }
 
+static void give_up(struct rli_maintenance *m, struct shard *shard)
+{
+    memcpy(shard->failure, m->why, sizeof m->why);
+    m->obstacle(m);
+}
+
 /* One poll confirms all shards, after the last marker was written. */
 static void prepare(struct rli_maintenance *m, struct shard *shards, uint32_t count)
 {
     for (struct shard *shard = shards; shard < shards + count; shard++)
         if (!save_shard(m, shard))
-            memcpy(shard->failure, m->why, sizeof m->why);
+            give_up(m, shard);
     if (is_plain(m))
         return;
     rli_instant since = rli_now();
@@ -141,8 +158,10 @@ static void prepare(struct rli_maintenance *m, struct shard *shards, uint32_t co
         const struct rli_primary *named = rli_voter_primary(m->voter, shard->saved.key, since);
         bool same = named && rli_same_primary(named, &shard->primary);
 
-        if (!*shard->failure && (!same || rli_canary_epoch(&shard->saved.canary) != shard->group.epoch))
-            snprintf(shard->failure, sizeof shard->failure, "an earlier failover was under way, or no client had noticed it");
+        if (!*shard->failure && (!same || rli_canary_epoch(&shard->saved.canary) != shard->group.epoch)) {
+            rli_give_reason(m, "%s", earlier_failover);
+            give_up(m, shard);
+        }
     }
 }
 
@@ -246,7 +265,7 @@ static bool has_every_write(struct shard *shard, struct rli_server *server, cons
 }
 
 /* M2: the old primary's clock is read first, so that the time between the two readings counts against the new one. */
-static bool outwait_clock(struct shard *shard, struct rli_server *server)
+static bool compare_clocks(struct shard *shard, struct rli_server *server, rli_span *ret_wait)
 {
     struct rli_maintenance *m = server->m;
     rli_span ahead = RLI_NEVER;
@@ -261,9 +280,17 @@ static bool outwait_clock(struct shard *shard, struct rli_server *server)
     rli_server_close(&old);
     if (!read)
         return false;
-    rli_span wait = rli_clock_wait(ahead, m->voter->servers->env->terms.drift_ppm);
-    if (wait == RLI_NEVER)
-        return rli_give_reason(m, "the new primary's clock is %lld ms ahead", (long long)rli_to_ms_ceil(ahead));
+    *ret_wait = rli_clock_wait(ahead, m->voter->servers->env->terms.drift_ppm);
+    return *ret_wait != RLI_NEVER ||
+           rli_give_reason(m, "the clock of %s is %lld ms ahead", server->name, (long long)rli_to_ms_ceil(ahead));
+}
+
+static bool outwait_clock(struct rli_maintenance *m, struct shard *shard, struct rli_server *server)
+{
+    rli_span wait;
+
+    if (!compare_clocks(shard, server, &wait))
+        return false;
     rli_drive_until(m, rli_add(rli_now(), wait));
     return true;
 }
@@ -282,7 +309,7 @@ static bool restore_shard(struct rli_maintenance *m, struct shard *shard, struct
     bool restored = rli_member_open(&server, m, successor) && rli_server_info(&server, &info) &&
                     (is_plain(m) || rli_canary_is_current(m, &settled, &info) ||
                      rli_give_reason(m, "the new primary has just restarted or been a replica")) &&
-                    has_every_write(shard, &server, successor, &info) && outwait_clock(shard, &server) &&
+                    has_every_write(shard, &server, successor, &info) && outwait_clock(m, shard, &server) &&
                     rli_restore_canary(&server, &info, &shard->saved, shard->group.new_epoch);
     rli_server_close(&server);
     return restored;
@@ -330,6 +357,102 @@ static int follow(struct rli_maintenance *m, struct shard *shards, uint32_t coun
     return RL_BUSY;
 }
 
+/* ---- A survey: what M2 and M5 would find, without a marker ----------------------------------- */
+
+static void survey_member(struct rli_maintenance *m, struct shard *shard, const struct rli_member *member)
+{
+    struct rli_server server;
+    rli_span wait;
+
+    if (!offset_is_reliable(m, &shard->group, member))
+        m->obstacle(m);
+    if (member == shard->group.members || !*member->run_id)
+        return;
+    if (!rli_member_open(&server, m, &member->address) || !compare_clocks(shard, &server, &wait))
+        m->obstacle(m);
+    rli_server_close(&server);
+}
+
+static bool survey_canary(struct shard *shard, struct rli_server *server, const struct rli_server_info *info)
+{
+    struct rli_canary canary;
+
+    return rli_server_select(server, shard->saved.db) && rli_server_canary(server, shard->saved.key, &canary) &&
+           (rli_canary_is_current(server->m, &canary, info) ||
+            rli_give_reason(server->m, RLI_OUTDATED_CANARY, server->name, shard->saved.key)) &&
+           (rli_canary_epoch(&canary) == shard->group.epoch || is_plain(server->m) ||
+            rli_give_reason(server->m, "%s", earlier_failover));
+}
+
+static bool survey_shard(struct rli_maintenance *m, struct shard *shard)
+{
+    struct rli_server server;
+    struct rli_server_info info;
+    bool found = open_shard(m, shard, &server, &info);
+
+    if (found) {
+        if (!survey_canary(shard, &server, &info))
+            m->obstacle(m);
+        memcpy(shard->group.replid, info.replid, sizeof info.replid);
+        rli_group_read(&shard->group, m);
+        rli_group_record(&shard->group);
+        found = put_primary_first(shard, &server, &info);
+    }
+    rli_server_close(&server);
+    for (uint32_t i = 0; found && i < shard->group.count; i++)
+        survey_member(m, shard, &shard->group.members[i]);
+    return found || (m->obstacle(m), false);
+}
+
+static bool survey(struct rli_maintenance *m, uint32_t index, struct rli_shard_state *ret)
+{
+    *ret = (struct rli_shard_state){0};
+    struct shard *shards = find_shards(m, &ret->shard_count);
+    bool listed = shards && (index < ret->shard_count || rli_give_reason(m, "slots have moved"));
+    bool found = listed && survey_shard(m, &shards[index]);
+
+    if (listed) {
+        ret->group = shards[index].group;
+        memcpy(ret->canary_key, shards[index].saved.key, sizeof ret->canary_key);
+        rli_marker_key(ret->canary_key, ret->marker_key);
+    } else {
+        m->obstacle(m);
+    }
+    rli_free(shards);
+    return found;
+}
+
+/* ---- The whole ------------------------------------------------------------------------------- */
+
+static bool keep_only(struct rli_maintenance *m, struct shard *shards, uint32_t *count)
+{
+    for (uint32_t i = 0; i < *count; i++) {
+        if (rli_same_primary(&shards[i].primary, m->only)) {
+            memmove(shards, &shards[i], sizeof *shards);
+            *count = 1;
+            return true;
+        }
+    }
+    rli_give_reason(m, "the primary has just changed");
+    m->obstacle(m);
+    return false;
+}
+
+static int hand_over(struct rli_maintenance *m, struct shard *shards, uint32_t count)
+{
+    bool found = shards && (!m->only || keep_only(m, shards, &count));
+
+    if (found)
+        prepare(m, shards, count);
+    int started = m->fail_over(m);
+    if (started < 0 || !found)
+        return RL_BUSY;
+    if (!is_plain(m) || !*shards[0].failure)
+        return follow(m, shards, count, started == 0 ? failover_limit : limit_after_failure);
+    rli_say(m, "the grace period was not skipped: %s", shards[0].failure);
+    return RL_BUSY;
+}
+
 int rli_around_failover(struct rli_maintenance *m)
 {
     struct rli_group listed = {0};
@@ -344,20 +467,13 @@ int rli_around_failover(struct rli_maintenance *m)
         rli_say(m, "--group: %s", m->why);
         return RL_E_INVALID;
     }
+    m->url = m->voter->url;
+    m->survey = survey;
+    m->exchange = rli_exchange;
     struct shard *shards = find_shards(m, &count);
-    if (!shards) {
-        rli_say(m, "the grace period cannot be skipped: %s", m->why);
-        (void)m->fail_over(m->argument);
-        return RL_BUSY;
-    }
-    shards[0].group = listed;
-    prepare(m, shards, count);
-    rli_span limit = m->fail_over(m->argument) == 0 ? failover_limit : limit_after_failure;
-    int status = RL_BUSY;
-    if (is_plain(m) && *shards[0].failure)
-        rli_say(m, "the grace period was not skipped: %s", shards[0].failure);
-    else
-        status = follow(m, shards, count, limit);
+    if (!shards)
+        m->obstacle(m);
+    int status = m->review(m) ? hand_over(m, shards, count) : RL_BUSY;
     rli_free(shards);
     return status;
 }

@@ -6,6 +6,8 @@
 #ifndef RLI_MAINTENANCE_H
 #define RLI_MAINTENANCE_H
 
+#include "env/url.h"
+#include "maintenance/replication.h"
 #include "redlatch.h"
 
 #include <stdbool.h>
@@ -22,29 +24,57 @@ struct rli_keyspace {
     const char *prefix;
 };
 
+/* The state of a shard before a failover. Without a cluster there is one shard. */
+struct rli_shard_state {
+    uint32_t shard_count;
+    struct rli_group group; /* The primary is first. */
+    char canary_key[RL_MAX_PREFIX + 64], marker_key[RL_MAX_PREFIX + 64];
+};
+
+enum rli_addressee { RLI_TO_MEMBER, RLI_TO_SENTINEL, RLI_TO_GIVEN /* The operator has given the address. */ };
+
+/* One command on a connection of its own, and the reply. */
+struct rli_exchange {
+    enum rli_addressee to;
+    const struct rli_primary *address;
+    const char *const *words; /* A NULL ends them. */
+    bool only_queue;          /* The command goes into a transaction that is never executed. */
+    bool refused;             /* The reply is an error, so the command had no effect. */
+    uint32_t count;
+    char texts[65536]; /* Each of the reply's texts ends with a NUL. */
+};
+
 struct rli_maintenance {
     /* The caller of api/maintenance.h sets these. */
     uint32_t version; /* This is the RL_VERSION_NUMBER that it was built with. */
     void (*say)(const char *line);
     struct rli_keyspace keyspaces[RLI_MAX_KEYSPACES]; /* The first is the client's own, and is filled in. */
     uint32_t keyspace_count;
-    char state[RLI_MAX_STATE];        /* This text of the state file is pre-stop's result, and post-start's input. */
-    const char *group;                /* Behind a plain URL, these are the servers' own addresses, with commas between them. */
-    int (*fail_over)(void *argument); /* It returns 0 if it has started a failover. */
-    void *argument;
+    char state[RLI_MAX_STATE]; /* This text of the state file is pre-stop's result, and post-start's input. */
+    const char *group;         /* Behind a plain URL, these are the servers' own addresses, with commas between them. */
+    bool (*review)(struct rli_maintenance *m);   /* It is called before anything is written, and returns whether to go on. */
+    void (*obstacle)(struct rli_maintenance *m); /* `why` and `status` tell of something that will prevent the proof. */
+    int (*fail_over)(struct rli_maintenance *m); /* It returns 0 if it has started a failover, and -1 if it has not tried. */
+    const struct rli_primary *only;              /* `review` may limit the handover to this primary. */
+
+    /* `review` and `fail_over` may use these. `survey` writes nothing; it reports obstacles, and fails if it finds no group. */
+    const struct rli_url *url;
+    bool (*survey)(struct rli_maintenance *m, uint32_t shard, struct rli_shard_state *ret);
+    bool (*exchange)(struct rli_maintenance *m, struct rli_exchange *exchange);
 
     bool needs_poll; /* A result of post-start: only a client that polls the cluster can start the grace period (T3). */
+
+    char why[512]; /* This is why the last step has failed. */
+    int status;    /* This goes with `why`: RL_E_AUTH for a refusal, RL_E_NO_QUORUM for another failed command, or RL_BUSY. */
 
     /* The rest is private. */
     struct rli_poll *poll;
     struct rli_voter *voter;
-    char why[512]; /* This is why the last step has failed. */
-    int status;    /* This goes with `why`: RL_E_AUTH for a refusal, RL_E_NO_QUORUM for another failed command, or RL_BUSY. */
 };
 
 int rli_before_stop(struct rli_maintenance *m);
 int rli_after_start(struct rli_maintenance *m);
-/* Calls m->fail_over exactly once, unless it returns RL_E_INVALID. */
+/* Calls m->fail_over exactly once, unless it returns RL_E_INVALID or m->review says no. */
 int rli_around_failover(struct rli_maintenance *m);
 
 #endif

@@ -78,14 +78,12 @@ void rli_group_record(struct rli_group *group)
     }
 }
 
-const char *rli_group_flaw(const struct rli_group *group, const struct rli_member **ret_member)
+const char *rli_member_flaw(const struct rli_group *group, const struct rli_member *member)
 {
-    for (*ret_member = group->members; *ret_member < group->members + group->count; ++*ret_member) {
-        if ((*ret_member)->info.writable)
-            return "accepts writes as a replica; set replica-read-only to yes";
-        if ((*ret_member)->info.has_evicted && *ret_member != group->members)
-            return "has evicted keys, perhaps locks; turn eviction off, and restart it without its data";
-    }
+    if (member->info.writable)
+        return "accepts writes as a replica; set replica-read-only to yes";
+    if (member->info.has_evicted && member != group->members)
+        return "has evicted keys, perhaps locks; turn eviction off, and restart it without its data";
     return NULL;
 }
 

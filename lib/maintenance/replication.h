@@ -30,6 +30,7 @@ struct rli_member {
     struct rli_primary address;
     char run_id[RLI_ID]; /* This is from before the failover, and empty if the member did not answer or was not listed then. */
     struct rli_server_info info; /* This is the latest reading. */
+    bool last_resort;            /* It has cluster-replica-no-failover. */
 };
 
 /* A group is the servers that can take a primary's place. */
@@ -46,7 +47,7 @@ struct rli_group {
 void rli_group_record(struct rli_group *group);
 
 /* Returns what makes a member's offset say nothing about its data, by the latest reading, or NULL (M5, M6). */
-const char *rli_group_flaw(const struct rli_group *group, const struct rli_member **ret_member);
+const char *rli_member_flaw(const struct rli_group *group, const struct rli_member *member);
 
 /* Returns NULL if the successor has all writes that counted, and otherwise what speaks against that. *ret_member is the member
  * concerned, or NULL. */

@@ -121,7 +121,7 @@ run_crontab() {
 }
 
 run_yaml() {
-    sed '1,/- >-$/d' "$1" | tr '\n' ' ' >"$work/lines"
+    sed -n 's/^ *command: \[sh, -c, "\(.*\)"\]$/\1/p' "$1" >"$work/lines"
     grep -q redlatch "$work/lines" && sh -n "$work/lines"
 }
 

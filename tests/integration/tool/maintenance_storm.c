@@ -130,6 +130,15 @@ static bool has_failed_over(void *lossy)
     return false;
 }
 
+/* The Sentinels would take ten seconds for this. */
+static void demote(ts_server *old)
+{
+    if (d->cluster || old == primary)
+        return;
+    ts_command(old, "REPLICAOF 127.0.0.1 %d", ts_member_of(d, primary)->port);
+    ts_command(old, "CLIENT UNPAUSE");
+}
+
 static bool fail_over(bool lossy)
 {
     ts_server *old = primary, *replica = ts_replica_of(d, primary, 0);
@@ -150,10 +159,23 @@ static bool fail_over(bool lossy)
     primary = ts_primary_at(d, SLOT);
     bool skipped = end_of(&handover) == 0;
     ts_check(!skipped || lost_bytes <= 28, "a loss has gone unnoticed");
-    if (!d->cluster) { /* The Sentinels would take ten seconds for this. */
-        ts_command(old, "REPLICAOF 127.0.0.1 %d", ts_member_of(d, primary)->port);
-        ts_command(old, "CLIENT UNPAUSE");
-    }
+    demote(old);
+    return skipped;
+}
+
+/* The tool starts this failover itself, or finds that it cannot. */
+static bool hand_over(void)
+{
+    ts_server *old = primary;
+    char from[32];
+
+    snprintf(from, sizeof from, "127.0.0.1:%d", ts_member_of(d, old)->port);
+    output_with("handover", "--from", from);
+    ts_check(output_end == 0 || output_end == 1 || output_end == 69, "status %d: %s", output_end, output);
+    bool skipped = output_end == 0;
+    primary = skipped ? ts_await_new_primary(d, old, SLOT) : ts_primary_at(d, SLOT);
+    ts_check(output_end != 69 || primary == old, "it has failed over after all: %s", output);
+    demote(old);
     return skipped;
 }
 
@@ -175,7 +197,8 @@ static struct event {
     {"restarts", restart, 5, 0, 0},
     {"crashes", crash, 1, 0, 0},
     {"restores", restore, 1, 0, 0},
-    {"lossless failovers", lossless_failover, 5, 0, 0},
+    {"handovers", hand_over, 4, 0, 0},
+    {"lossless failovers", lossless_failover, 1, 0, 0},
     {"lossy failovers", lossy_failover, 2, 0, 0},
 };
 
@@ -213,7 +236,7 @@ static void storm(const char *kind)
         pthread_join(threads[i], NULL);
     printf("%s, seed %u: %ld leases, %ld overlaps, %ld falling tokens; without a grace period:", kind, seed, ledger.leases,
            ledger.overlaps, ledger.falls);
-    for (size_t i = 0; i < (d ? 5U : 3U); i++) {
+    for (size_t i = 0; i < (d ? 6U : 3U); i++) {
         printf("%s %u of %u %s", i ? "," : "", events[i].skipped, events[i].count, events[i].name);
         skipped += events[i].skipped;
     }

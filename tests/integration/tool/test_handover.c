@@ -266,72 +266,6 @@ static void nested_handovers_serve_two_prefixes(void **state)
     ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "{b}:", "x"), 0);
 }
 
-/* Runs the recipe of the manual that follows the line with `heading`, up to the next comment or the end of its block. */
-static void run_recipe(const char *heading, const ts_server *own)
-{
-    char script[2048], line[512] = "";
-    FILE *manual = fopen(PACKAGING "/../docs/operations.md", "re");
-    int length = snprintf(script, sizeof script, "PATH=$(dirname " TOOL "):$PATH; export PRIMARY=%s REPLICA=%s SENTINEL=%s; ",
-                          ts_server_url(own), ts_server_url(replica), d->cluster ? "" : ts_server_url(ts_sentinel_at(d, 0)));
-
-    ts_check(manual, "there is no manual");
-    while (!strstr(line, heading))
-        ts_check(fgets(line, sizeof line, manual), "it has no %s", heading);
-    while (fgets(line, sizeof line, manual) && *line != '#' && *line != '`')
-        length += snprintf(script + length, sizeof script - (size_t)length, "%.*s ", (int)strcspn(line, "\n"), line);
-    fclose(manual);
-    output_of((const char *[]){"sh", "-c", script, NULL});
-    ts_check(output_end == 0, "%s: %s", script, output);
-}
-
-static void upgrade_by_recipe(const char *heading)
-{
-    struct witnesses witnesses;
-
-    start_witnesses(&witnesses);
-    ts_server_restart(replica);
-    if (!d->cluster) /* The fixture's replicas have no configuration file. */
-        follow(replica, primary);
-    ts_deployment_recover(d);
-    run_recipe(heading, primary);
-    check_output("the grace period was skipped");
-    ts_server_restart(primary);
-    expect_no_grace_period();
-    check_witnesses(&witnesses);
-}
-
-static void recipe_for_sentinel(void **state)
-{
-    (void)state;
-    sentinel(.replicas = 2);
-    upgrade_by_recipe("# Sentinel");
-}
-
-static void recipe_for_valkey(void **state)
-{
-    (void)state;
-    if (!is_valkey_9())
-        return;
-    sentinel(.replicas = 2, .detection_ms = 5000);
-    upgrade_by_recipe("# Valkey's Sentinel");
-}
-
-static void recipe_for_a_cluster(void **state)
-{
-    (void)state;
-    cluster(.replicas = 1);
-    upgrade_by_recipe("# Cluster");
-}
-
-static void recipe_for_kubernetes(void **state)
-{
-    (void)state;
-    sentinel(.replicas = 2);
-    run_recipe("- >-", replica);
-    ts_check(!*output, "a replica's hook says: %s", output);
-    upgrade_by_recipe("- >-");
-}
-
 static void over_tls(void **state)
 {
     (void)state;
@@ -772,7 +706,9 @@ static void the_command_decides_the_status(void **state)
 {
     (void)state;
     sentinel(.replicas = 1);
-    ts_equal(run_tool("handover"), 64);
+    ts_equal(run_tool("handover", "--urls", ts_server_url(primary)), 64);
+    output_with("handover", "--trust", "all", "true");
+    ts_check(output_end == 78 && strstr(output, "true was not run"), "%s", output);
     ts_equal(run_tool("handover", "--urls", ts_server_url(primary), "true"), 78);
     ts_equal(run_tool("handover", "--urls", ts_server_url(primary), "--group", "redis://a", "true"), 78);
     ts_equal(run_tool("handover", "sh", "-c", "exit 3"), 3);
@@ -783,6 +719,381 @@ static void the_command_decides_the_status(void **state)
     check_output("no primary is known");
     check_output("has run");
     ts_equal(output_end, 1);
+}
+
+/* ---- Failovers that the tool starts ---------------------------------------------------------- */
+
+static const char *address_of(const ts_server *member)
+{
+    static char text[32];
+
+    snprintf(text, sizeof text, "127.0.0.1:%d", ts_member_of(d, member)->port);
+    return text;
+}
+
+/* Returns the first line of a page of the manual that has the text, from there on. */
+static const char *documented(const char *page, const char *text)
+{
+    static char line[1024];
+    FILE *file = fopen(page, "re");
+
+    ts_check(file, "there is no %s", page);
+    do
+        ts_check(fgets(line, sizeof line, file), "%s has no %s", page, text);
+    while (!strstr(line, text));
+    fclose(file);
+    line[strcspn(line, "\n")] = '\0';
+    return strstr(line, text);
+}
+
+#define SERVERS_PAGE PACKAGING "/../docs/servers.md"
+#define OPERATIONS_PAGE PACKAGING "/../docs/operations.md"
+
+static void create_user(ts_server *member, const char *name, const char *start_of_line)
+{
+    char command[1024];
+
+    snprintf(command, sizeof command, "ACL SETUSER %s%s", name,
+             strchr(documented(SERVERS_PAGE, start_of_line) + strlen("ACL SETUSER "), ' '));
+    const char *reply = ts_command(member, command); // NOLINT(clang-diagnostic-format-security): the line has no percent sign
+    ts_check(strcmp(reply, "OK") == 0, "%s: %s", command, reply);
+}
+
+/* Creates the documented maintenance users, and returns their URL. */
+static const char *maintenance_url(void)
+{
+    static char url[1024];
+    const char *hosts = strchr(d->url, '@') ? strchr(d->url, '@') + 1 : strstr(d->url, "//") + 2;
+
+    for (int i = 0; i < d->count; i++) {
+        create_user(d->members[i].server, "maintenance", d->members[i].sentinel ? "ACL SETUSER poll on" : "ACL SETUSER locks on");
+        create_user(d->members[i].server, "maintenance",
+                    d->members[i].sentinel ? "ACL SETUSER maintenance +sentinel" : "ACL SETUSER maintenance +multi");
+    }
+    snprintf(url, sizeof url, "redis+%s://maintenance:CHANGE-THIS@%.*s%s", d->cluster ? "cluster" : "sentinel",
+             (int)strcspn(hosts, "?"), hosts, d->cluster ? "" : "?sentinel_username=maintenance&sentinel_password=CHANGE-THAT");
+    return url;
+}
+
+static bool has_subcommand_acls(void)
+{
+    return strtol(ts_info(server, "redis_version"), NULL, 10) >= 7;
+}
+
+static void expect_output(int status, const char *text)
+{
+    ts_check(output_end == status && strstr(output, text), "status %d: %s", output_end, output);
+}
+
+static void expect_no_change(void)
+{
+    ts_check(ts_primary_at(d, SLOT) == primary && is_primary(primary), "there was a failover");
+    expect_no_grace_period();
+}
+
+static bool is_paused(void)
+{
+    struct tool writer = start("lock", "-q", "-n", "--node-timeout", "1500ms", "--ttl", "1h", "--urls", ts_server_url(primary),
+                               "--prefix", "other:", "x");
+
+    return end_of(&writer) == 69;
+}
+
+/* Takes one lock after another for an hour until the tool has ended and locking has resumed, and returns the longest time without a
+ * grant. Then none of those locks may be free. */
+static int64_t lock_throughout(struct tool *tool)
+{
+    int64_t last = ts_mono_ms(), longest = 0;
+    int count = 0, attempts = 0, after_end = 0, granted[4096];
+    siginfo_t ended = {0};
+    char name[32];
+
+    for (; after_end < 3 && count < 4096 && ts_mono_ms() - last < SOON; ts_sleep_ms(50)) {
+        ts_equal(waitid(P_PID, (id_t)tool->child.pid, &ended, WEXITED | WNOHANG | WNOWAIT), 0);
+        if (ended.si_pid && ended.si_status)
+            break;
+        snprintf(name, sizeof name, "{b}%d", ++attempts);
+        if (run_with((const char *[]){client_tool(), "lock", "-n", "--ttl", "1h", name, NULL}) != 0)
+            continue;
+        granted[count++] = attempts;
+        after_end += ended.si_pid != 0;
+        longest = ts_mono_ms() - last > longest ? ts_mono_ms() - last : longest;
+        last = ts_mono_ms();
+    }
+    ts_in_time(after_end == 3 || ts_mono_ms() - last < 4000, "locking has not resumed in time"); /* A pause may have run out. */
+    await_text(tool, "the grace period was skipped");
+    ts_equal(after_end, 3);
+    for (int i = 0; i < count; i++) {
+        snprintf(name, sizeof name, "{b}%d", granted[i]);
+        expect_refusal(name);
+    }
+    return longest;
+}
+
+/* Runs a line of the manual as the maintenance user. The address is that of a pod, whose port the test cannot choose. */
+static struct tool start_recipe(const char *text, const ts_server *own)
+{
+    static char script[2048];
+    const char *url = maintenance_url(), *line = documented(OPERATIONS_PAGE, text);
+
+    snprintf(script, sizeof script, "PATH=$(dirname " TOOL "):$PATH; export REDLATCH_URLS='%s'; exec %.*s%s --node-timeout 5s", url,
+             (int)(strstr(line, "--from") ? strstr(line, "--from") - line + 7 : (long)strcspn(line, "#")), line,
+             strstr(line, "--from") ? address_of(own) : "");
+    return start_program("sh", "-c", script);
+}
+
+/* The replica has just been upgraded, and is still reconnecting. */
+static void upgrade_by_recipe(const char *text)
+{
+    struct witnesses witnesses;
+
+    start_witnesses(&witnesses);
+    ts_command(replica, "CLIENT KILL TYPE master");
+    struct tool tool = start_recipe(text, primary);
+    int64_t pause = lock_throughout(&tool);
+    ts_equal(end_of(&tool), 0);
+    printf("locking paused for %lld ms\n", (long long)pause);
+    ts_check(ts_primary_at(d, SLOT) != primary, "there was no failover");
+    if (strstr(text, "--from")) {
+        tool = start_recipe(text, primary);
+        await_text(&tool, "nothing to do");
+        ts_equal(end_of(&tool), 0);
+    }
+    ts_server_restart(primary);
+    expect_no_grace_period();
+    check_witnesses(&witnesses);
+    ts_in_time(pause < 5000, "locking paused for %lld ms", (long long)pause);
+}
+
+static void recipe_for_sentinel(void **state)
+{
+    (void)state;
+    if (!has_subcommand_acls())
+        return;
+    sentinel(.replicas = 2, .password = "data", .sentinel_password = "watch");
+    upgrade_by_recipe("redlatch handover  ");
+}
+
+static void recipe_for_a_cluster(void **state)
+{
+    (void)state;
+    if (!has_subcommand_acls())
+        return;
+    cluster(.replicas = 1, .password = "data");
+    upgrade_by_recipe("redlatch handover --from 10.");
+}
+
+static void recipe_for_kubernetes(void **state)
+{
+    (void)state;
+    if (!has_subcommand_acls())
+        return;
+    sentinel(.replicas = 1, .detection_ms = 5000, .password = "data", .sentinel_password = "watch");
+    upgrade_by_recipe("redlatch handover --from $HOSTNAME");
+}
+
+static int64_t calls_of(ts_server *member, const char *command)
+{
+    char field[64];
+
+    snprintf(field, sizeof field, "cmdstat_%s:calls=", command);
+    const char *found = strstr(ts_command(member, "INFO commandstats"), field);
+    return found ? strtoll(found + strlen(field), NULL, 10) : 0;
+}
+
+#define own_handover(...) output_with("handover", "--node-timeout", "5s", __VA_ARGS__)
+
+static void the_only_replica_is_down(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    ts_server_kill(replica);
+    own_handover("--from", address_of(primary));
+    expect_output(69, "nothing was changed");
+    ts_check(!has_marker(primary) && !is_paused(), "something was changed");
+    own_handover("--from", address_of(replica));
+    expect_output(0, "nothing to do");
+    expect_no_change();
+}
+
+static void a_cluster_needs_its_replicas_and_an_address(void **state)
+{
+    char other_name[32];
+    (void)state;
+
+    cluster(.replicas = 1);
+    own_handover("--check");
+    expect_output(0, "would work");
+    own_handover("--");
+    expect_output(78, "needs --from");
+    own_handover("--from", "127.0.0.1");
+    expect_output(64, "HOST:PORT");
+    snprintf(other_name, sizeof other_name, "127.0.0.1:%d", ts_server_port(server));
+    own_handover("--from", other_name);
+    expect_output(78, "neither a primary");
+    snprintf(other_name, sizeof other_name, "localhost:%d", ts_server_port(replica));
+    own_handover("--from", other_name, "echo", "has run");
+    expect_output(0, "echo was not run");
+    ts_server_kill(replica);
+    own_handover("--from", address_of(primary));
+    expect_output(69, "nothing was changed");
+    own_handover("--check", "--from", address_of(ts_primary_at(d, TS_SLOTS - 1)));
+    expect_output(0, "would work");
+    ts_check(!*ts_command(primary, "KEYS rl:redlatch-stop*"), "a marker was written");
+    expect_no_change();
+}
+
+static bool knows_of_nofailover(void *member)
+{
+    return strstr(ts_command(member, "CLUSTER NODES"), "nofailover");
+}
+
+static void a_cluster_promotes_the_replica_that_may_fail_over(void **state)
+{
+    (void)state;
+    cluster(.replicas = 2);
+    ts_command(replica, "CONFIG SET cluster-replica-no-failover yes");
+    ts_check(ts_eventually(SOON, knows_of_nofailover, primary), "the flag has not spread");
+    own_handover("--from", address_of(primary));
+    expect_output(0, "was skipped");
+    ts_check(is_primary(third), "the other replica was promoted");
+}
+
+static void check_names_every_obstacle(void **state)
+{
+    static const char *const denied[] = {"multi", "exec", "time", "del", "eval", "set", "client|pause", "sentinel|failover"};
+    char quoted[32];
+    (void)state;
+
+    if (!has_subcommand_acls())
+        return;
+    sentinel(.replicas = 1, .detection_ms = 4900);
+    setenv("REDLATCH_URLS", maintenance_url(), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
+    ts_command(primary, "ACL SETUSER maintenance -exec -time -del +config|get -client|unpause");
+    ts_command(replica, "ACL SETUSER maintenance -multi -eval -set -client|pause");
+    ts_command(primary, "CONFIG SET replica-read-only no");
+    ts_command(replica, "CONFIG SET replica-read-only no");
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_command(ts_sentinel_at(d, i), "ACL SETUSER maintenance -sentinel|failover");
+    own_handover("--check");
+    for (size_t i = 0; i < sizeof denied / sizeof *denied; i++) {
+        snprintf(quoted, sizeof quoted, "'%s'", denied[i]);
+        expect_output(77, quoted);
+    }
+    check_output("'client|unpause'");
+    check_output("down-after-milliseconds 4900");
+    check_output("would accept writes as a replica");
+    check_output(" accepts writes as a replica");
+    own_handover("--");
+    expect_output(77, "nothing was changed");
+    ts_check(!has_marker(primary), "a marker was written");
+    own_handover("sh", "-c", "echo has run; exit 1");
+    ts_check(strstr(output, "'multi'") && strstr(output, "'multi'") < strstr(output, "has run"), "%s", output);
+    setenv("REDLATCH_URLS", d->url, 1); // NOLINT(concurrency-mt-unsafe)
+    expect_no_change();
+}
+
+static void no_failover_without_a_proof(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .skew_ms = 2000, .skewed_member = 1);
+    ts_set_px(primary, CANARY, "lost", 0);
+    own_handover("--");
+    expect_output(69, "ms ahead");
+    check_output("from an earlier run");
+    ts_check(is_primary(primary) && !is_primary(replica) && !is_paused(), "something was changed");
+}
+
+/* The canary is lost after the survey, while the tool's probes are held up. */
+static void the_canary_is_lost_before_the_marker(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    silence_sentinels();
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    handover = start("handover", "--node-timeout", "15s");
+    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not probe");
+    ts_server_pause(replica);
+    ts_command(primary, "CLIENT UNPAUSE");
+    ts_set_px(primary, CANARY, "lost", 0);
+    ts_server_resume(replica);
+    await_text(&handover, "nothing was changed");
+    ts_equal(end_of(&handover), 69);
+    ts_check(!is_primary(replica), "there was a failover");
+}
+
+/* Valkey's Sentinels coordinate, and then the tool does not pause. */
+static bool deploy_for_a_pause(void)
+{
+    if (is_valkey_9() || !has_subcommand_acls())
+        return false;
+    sentinel(.replicas = 1, .routed = true);
+    return true;
+}
+
+static bool was_paused(void *member)
+{
+    return calls_of(member, "client|pause") >= 2; /* The first call is a probe. */
+}
+
+/* Returns while the tool waits for the replica, with the primary paused. */
+static void start_with_a_lagging_replica(void)
+{
+    handover = start("handover", "--node-timeout", "5s");
+    ts_check(ts_eventually(SOON, was_paused, primary), "there is no pause");
+}
+
+static void a_pause_is_lifted_if_the_replica_lags(void **state)
+{
+    (void)state;
+    if (!deploy_for_a_pause())
+        return;
+    cut_off(primary, replica);
+    own_handover("--");
+    expect_output(69, "lags by");
+    ts_check(!is_paused(), "the pause was not lifted");
+    expect_no_change();
+}
+
+static void a_pause_is_lifted_if_the_failover_is_refused(void **state)
+{
+    (void)state;
+    if (!deploy_for_a_pause())
+        return;
+    cut_off(primary, replica);
+    start_with_a_lagging_replica();
+    ts_command(ts_sentinel_at(d, 0), "ACL SETUSER default -sentinel|failover");
+    ts_heal(d);
+    await_text(&handover, "nothing was changed");
+    int status = end_of(&handover);
+    ts_check(!is_paused(), "the pause was not lifted");
+    ts_in_time(status == 77, "the replica took too long to catch up: %s", handover.text);
+}
+
+static void a_pause_outlasts_another_failover(void **state)
+{
+    (void)state;
+    if (!deploy_for_a_pause())
+        return;
+    cut_off(primary, replica);
+    start_with_a_lagging_replica();
+    int64_t begun = ts_mono_ms();
+    ts_failover_begin(d, primary, NULL);
+    ts_took(ts_mono_ms() - begun, 0, 1500);
+    await_text(&handover, "stays paused");
+    ts_equal(end_of(&handover), 1);
+    ts_equal(calls_of(primary, "client|unpause"), 0);
+}
+
+static void a_pause_outlasts_the_failover(void **state)
+{
+    (void)state;
+    if (!deploy_for_a_pause())
+        return;
+    own_handover("--");
+    expect_output(0, "was skipped");
+    ts_check(was_paused(primary), "there was no pause");
+    ts_equal(calls_of(primary, "client|unpause"), 0);
 }
 
 /* ---- Restarts -------------------------------------------------------------------------------- */
@@ -963,7 +1274,16 @@ int main(void)
         ts_test(a_clock_slightly_ahead_is_waited_out),
         ts_test(nested_handovers_serve_two_prefixes),
         ts_test(recipe_for_sentinel),
-        ts_test(recipe_for_valkey),
+        ts_test(the_only_replica_is_down),
+        ts_test(a_cluster_needs_its_replicas_and_an_address),
+        ts_test(a_cluster_promotes_the_replica_that_may_fail_over),
+        ts_test(check_names_every_obstacle),
+        ts_test(no_failover_without_a_proof),
+        ts_test(the_canary_is_lost_before_the_marker),
+        ts_test(a_pause_is_lifted_if_the_replica_lags),
+        ts_test(a_pause_is_lifted_if_the_failover_is_refused),
+        ts_test(a_pause_outlasts_another_failover),
+        ts_test(a_pause_outlasts_the_failover),
         ts_test(recipe_for_a_cluster),
         ts_test(recipe_for_kubernetes),
         ts_test(over_tls),
