@@ -87,26 +87,19 @@ def background(*command, env=None):
 class Version:
     """One version of redlatch, built from `source` and installed under `directory`."""
 
-    def __init__(self, name, source, directory, options=()):
+    def __init__(self, name, source, directory):
         self.name, self.source = name, source
-        self.build, self.prefix, self.client_path = directory / "build", directory / "prefix", directory / "client"
+        self.build, self.prefix, self.client_path = directory / "build", directory / "prefix", None
         self.lib, self.include = self.prefix / "lib", self.prefix / "include"
         self.env = {"LD_LIBRARY_PATH": str(self.lib), "PKG_CONFIG_PATH": str(self.lib / "pkgconfig")}
-        if not (self.build / "build.ninja").exists():
-            common = [f"--prefix={self.prefix}", "--libdir=lib", "-Dtests=disabled", "-Doptimization=0", "-Devent=enabled"]
-            output("meson", "setup", self.build, source, *common, *options)
-        else:  # The prefix is that of an earlier run.
-            shutil.rmtree(self.prefix, ignore_errors=True)
-        output("meson", "install", "-C", self.build)
 
-    @classmethod
-    def released(cls, name, commit, directory):
-        source = directory / "source"
-        if not (source / "meson.build").exists():
-            source.mkdir(parents=True, exist_ok=True)
-            output("git", "-C", ROOT, "archive", "--output", directory / "source.tar", commit)
-            output("tar", "-xf", directory / "source.tar", "-C", source)
-        return cls(name, source, directory)
+    def install(self, *options):
+        """The cheapest build that has the debug information for abidiff."""
+        if not (self.build / "build.ninja").exists():
+            common = ["--libdir=lib", "-Dtests=disabled", "-Devent=enabled", "-Doptimization=0"]
+            output("meson", "setup", self.build, self.source, f"--prefix={self.prefix}", *common, *options)
+        shutil.rmtree(self.prefix, ignore_errors=True)
+        output("meson", "install", "-C", self.build)
 
     def since(self, release):
         """Whether this release is that one or a later one."""
@@ -119,7 +112,8 @@ class Version:
     def flags(self, *packages):
         return output("pkg-config", "--cflags", "--libs", *packages, env=self.env).split()
 
-    def build_client(self):
+    def build_client(self, path):
+        self.client_path = path
         output("cc", "-D_GNU_SOURCE", HERE / "client.c", "-o", self.client_path, *self.flags("redlatch-event", "libevent_core"))
 
     def client(self, urls, *arguments, env=None):

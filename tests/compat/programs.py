@@ -13,6 +13,8 @@ LIBRARIES = ("libredlatch", "libredlatch-event")
 # Version 0.2 gave a meaning to a field of rl_request that 0.1 required to be 0, and moved the name "reserved" to the end.
 RELEASED_CHANGES = {"'uint32_t queue', at offset 480 (in bits)", "'uint32_t reserved' offset changed from 480 to 992"}
 
+compiled = set()  # Most examples are the same in several releases.
+
 
 def examples_compile(old, new):
     sources = sorted(path for path in (old.source / "examples").rglob("*.c*") if "<redlatch" in path.read_text())
@@ -24,8 +26,11 @@ def examples_compile(old, new):
         sources = [path for path in sources if "redlatch_uv.h" not in path.read_text()]
     flags = new.flags(*packages)
     for source in sources:
+        if (text := source.read_text()) in compiled and '#include "' not in text:
+            continue
         compiler = ["c++", "-std=c++17"] if source.suffix == ".cpp" else ["cc", "-std=c11", "-D_GNU_SOURCE"]
         output(*compiler, "-Wall", "-Werror", source, "-o", new.prefix / "example", *flags, "-pthread")
+        compiled.add(text)
 
 
 def constants_of(version, names, headers):
@@ -98,16 +103,8 @@ def loader_finds_the_sonames(old, new):
         expect(soname in listed, f"ldconfig does not list {soname}")
 
 
-def allow_new_metrics(old):
-    """A release's test wants exactly the metrics that it documents. None of those may go, but a later version may add others."""
-    for script in old.source.glob("tests/**/metrics.sh"):
-        exact = r'^diff "\$work/told" ("\$work/\w+")'
-        script.write_text(re.sub(exact, r'! comm -13 "$work/told" \1 | grep .', script.read_text(), flags=re.MULTILINE))
-
-
 def binaries_run(old, new):
     """The release's own tests of its examples, with its binaries on the new libraries."""
-    allow_new_metrics(old)
     for path in ("tests/system/examples.sh", "tests/system/embedding.sh") if old.since("0.3") else ("tests/examples.sh",):
         script = old.source / path
         names = re.findall(r"[A-Z_]+", re.search(rf"^# usage: {script.name} (.*)", script.read_text(), re.MULTILINE)[1])

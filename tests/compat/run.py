@@ -18,16 +18,13 @@ from pathlib import Path
 import data
 import owners
 import programs
+import releases
 import tool
-from harness import HERE, ROOT, Broken, NotApplicable, Version, run
+from harness import ROOT, Broken, NotApplicable, Version, run
 
 NEEDED = ("git", "meson", "c++", "abidiff", "redis-cli", "redis-server")
 # These run beside the others.
 MOSTLY_IDLE = (programs.binaries_run, data.sentinel_canaries, data.cluster_canaries, owners.deadlock_records, owners.nested_runs)
-
-
-def releases():
-    return [line.split() for line in (HERE / "releases.txt").read_text().splitlines() if line and not line.startswith("#")]
 
 
 def reason_to_skip():
@@ -62,7 +59,7 @@ def holds(check, old, new):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--source", type=Path, default=ROOT, help="the tree to check")
-    parser.add_argument("--build-dir", type=Path, default=ROOT / "build/compat")
+    parser.add_argument("--build-dir", type=Path, default=ROOT / "build/compat", help="where to build that tree")
     options = parser.parse_args()
     if reason := reason_to_skip():
         print("SKIP:", reason)
@@ -70,15 +67,16 @@ def main():
     pattern = os.environ.get("RL_TEST_CASE", "*")
     modules = (programs, tool, data, owners)
     checks = [check for module in modules for check in module.CHECKS if fnmatch.fnmatch(check.__name__, pattern)]
-    if not checks or not releases():
+    if not checks or not releases.COMMITS:
         sys.exit("there is nothing to check")
 
     work = options.build_dir.resolve()
-    new = Version("the new version", options.source, work / "new", ["-Dexamples=disabled", "-Dman=disabled"])
-    new.build_client()
-    olds = [Version.released(name, commit, work / commit) for name, commit in releases()]
+    new = Version("the new version", options.source, work / "new")
+    new.install("-Dexamples=disabled", "-Dman=disabled")
+    new.build_client(work / "client-new")
+    olds = [releases.released(name) for name in releases.COMMITS]
     for old in olds:
-        old.build_client()
+        old.build_client(work / f"client-{old.name}")
     pairs = [(check, old) for old in olds for check in checks]
     with concurrent.futures.ThreadPoolExecutor(len(pairs)) as pool:
         waiting = [pool.submit(holds, check, old, new) for check, old in pairs if check in MOSTLY_IDLE]

@@ -2,6 +2,7 @@
 """The first promise, for the command line tool: its flags, exit codes, output for programs and config keys keep working."""
 
 import copy
+import functools
 import json
 import re
 import socket
@@ -47,6 +48,13 @@ def sentinel_settings(old, new):
                 expect_equal(done.returncode, 0, f"{version.name} with {options}: {done.stderr}")
 
 
+@functools.cache
+def check_flag(new, command, *words):
+    """Most flags are the same in several releases."""
+    done = run(new.tool_path, command, *words, env=new.env)
+    expect(done.returncode == 0 and "--help" in done.stdout, f"{command} {' '.join(words)}: {done.stderr}")
+
+
 def flags_are_accepted(old, new):
     """Each flag of the release's help, with a value of its kind, gets past the parser to --help."""
     commands = re.findall(r"^  ([a-z][a-z-]*) ", output(old.tool_path, "help", env=old.env), re.MULTILINE)
@@ -57,8 +65,7 @@ def flags_are_accepted(old, new):
         for short, long, kind in flags:
             values = [[SAMPLES.get(each, each)] for each in kind.split("|")] if kind else [[]]
             for words in ([flag, *value, "--help"] for flag in filter(None, [short, long]) for value in values):
-                done = run(new.tool_path, command, *words, env=new.env)
-                expect(done.returncode == 0 and "--help" in done.stdout, f"{command} {' '.join(words)}: {done.stderr}")
+                check_flag(new, command, *words)
 
 
 def shape(value, path=""):

@@ -49,19 +49,14 @@ fetch "$cache/pip" "${pip_packages[*]}" python3 -m pip install --quiet --no-inpu
     --target . "${pip_packages[@]}" || skip "python3 -m pip cannot install ${pip_packages[*]} (Debian: python3-pip)"
 export NODE_PATH=$cache/npm/node_modules PYTHONPATH=$cache/pip PYTHONDONTWRITEBYTECODE=1
 
-# build_old: the worker with the last version 0.1, in $old.
+# build_old: the worker with release 0.1, in $old.
 old=
 build_old() {
-    local root=$here/../../.. next
-    next=$(git -C "$root" log -1 --format=%H -S"version: '0.1.0'" -- meson.build 2>/dev/null) && [ -n "$next" ] || return 1
-    if [ ! -e "$cache/old/worker" ]; then
-        rm -rf "$cache/old" && mkdir "$cache/old" && git -C "$root" archive "$next^" lib include | tar -x -C "$cache/old" || return 1
-        rm "$cache"/old/lib/event.c
-        # shellcheck disable=SC2046 # flags are words
-        (cd "$cache/old" && "${CC:-cc}" -std=c11 -D_GNU_SOURCE -DRL_VERSION_STRING='"0.1"' -Iinclude lib/*.c "$here/worker.c" -o worker \
-            $(pkg-config --cflags --libs hiredis) -pthread) || return 1
-    fi
-    old=$cache/old/worker
+    local prefix
+    prefix=$("$here/../../compat/releases.py" 0.1) &&
+        "${CC:-cc}" -std=c11 -D_GNU_SOURCE -I"$prefix/include" "$here/worker.c" -o "$cache/worker-0.1" \
+            -L"$prefix/lib" -Wl,-rpath,"$prefix/lib" -lredlatch -pthread &&
+        old=$cache/worker-0.1
 }
 build_old || echo 'redlatch 0.1 is not built: it is not in the history here'
 
