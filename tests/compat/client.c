@@ -7,7 +7,7 @@
  *        client URLS contend NAME FILE TURNS       takes it TURNS times, and appends "in FENCE" and "out FENCE" to FILE under it
  *        client URLS config FILE                   prints "STATUS" and each option that the file has changed (0.2)
  *        client URLS reenter NAME                  makes nested requests of one owner, and leaves the lock held; prints what they gave (0.4)
- *        client URLS nest NAME WANTED FILE         holds NAME until FILE exists, and then waits for WANTED, too; prints "STATUS" (0.4)
+ *        client URLS nest NAME WANTED FILE         takes NAME and prints "held"; when FILE exists, waits for WANTED, too; prints "STATUS" (0.4)
  *        client URLS batch COUNT FILE              asks for "batch-0" ... at once, and prints "STATUS FENCE" for each; when FILE exists,
  *                                                  releases them at once, and prints the number of releases that failed (0.4)
  *
@@ -180,7 +180,7 @@ static void reenter(rl_client *client, const char *name)
 
 static int nest(rl_client *client, const char *name, const char *wanted, const char *path)
 {
-    rl_request first = request_for(name, 0), second = request_for(wanted, LONG_MS);
+    rl_request first = request_for(name, LONG_MS), second = request_for(wanted, LONG_MS);
     rl_lock *outer, *inner;
 
     first.owner = second.owner = RL_OWNER_THREAD;
@@ -189,6 +189,7 @@ static int nest(rl_client *client, const char *name, const char *wanted, const c
     int rc = rl_acquire_with(client, &first, NULL, &outer);
     if (rc != RL_OK)
         return rc;
+    puts("held");
     await_file(path);
     rc = rl_acquire_with(client, &second, NULL, &inner);
     if (rc == RL_OK)

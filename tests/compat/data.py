@@ -7,7 +7,7 @@ import json
 import re
 import signal
 
-from harness import PATIENCE_S, Cluster, Sentinel, Servers, background, eventually, expect, expect_equal, output
+from harness import PATIENCE_S, Cluster, Sentinel, Servers, ask, background, eventually, expect, expect_equal
 
 OK, BUSY, LOST = "0", "1", "2"
 NAMES = ("plain", "account{7}", "a{b", "a}b")  # the side keys of each kind of name are named differently
@@ -186,11 +186,11 @@ def check_placeholders(old, new, cluster):
         return version.tool(cluster, "run", "-n", "-t", "600s", name, "true").returncode
 
     def placeholders():
-        return sum(value.strip() == "lost" for value in cluster.canaries().values())
+        return sum(value == "lost" for value in cluster.canaries().values())
 
     def flush(*shards):
         for shard in shards:
-            output("redis-cli", "-s", cluster.sockets[shard], "FLUSHALL")
+            ask(cluster.sockets[shard], "FLUSHALL")
 
     new.tool_output(cluster, "trust", "--vouch", "-y")
     flush(1, 2)
@@ -299,7 +299,7 @@ def holder_lists(old, new):
     with Servers(3) as servers, old.start_tool(servers, "run", "-t", "3s", "job", "sleep", "600"):
         eventually(lambda: servers.command("EXISTS", "rl:job") == ["1"] * 3, "the release's writer")
         reservations = "~000007 nobody\n600000 r ~000007 nobody"
-        output("redis-cli", "-s", servers.sockets[2], "SET", "rl:job", reservations, "PX", 600000)
+        ask(servers.sockets[2], "SET", "rl:job", reservations, "PX", 600000)
         eventually(lambda: len(set(servers.command("GET", "rl:job"))) == 1, "its top-up over a list of reservations")
 
 

@@ -154,6 +154,32 @@ def free_ports(count):
         return [probe.getsockname()[1] for probe in probes]
 
 
+def read_reply(stream):
+    line = stream.readline().decode().removesuffix("\r\n")
+    kind, text = line[:1], line[1:]
+    if kind == "*":
+        return "\n".join(read_reply(stream) for _ in range(int(text)))
+    if kind == "$":
+        return "" if text == "-1" else stream.read(int(text) + 2)[:-2].decode(errors="replace")
+    return text
+
+
+def ask(path, *arguments):
+    """A server's reply, as redis-cli prints it. Starting that for each of 2,000 commands would cost 15 CPU seconds."""
+    words = [str(argument).encode() for argument in arguments]
+    with socket.socket(socket.AF_UNIX) as connection, connection.makefile("rb") as stream:
+        connection.settimeout(PATIENCE_S)
+        connection.connect(str(path))
+        connection.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words))
+        return read_reply(stream).strip()
+
+
+def is_up(path):
+    with contextlib.suppress(OSError):
+        return ask(path, "PING") == "PONG"
+    return False
+
+
 class Servers:
     """Empty servers on unix sockets, in a directory that the check may use too."""
 
@@ -169,7 +195,7 @@ class Servers:
             options = ["--unixsocket", path, "--dir", self.directory, "--save", "", "--logfile", f"{path}.log"]
             stack.enter_context(background(SERVER, *self.options(index), *options))
         for path in self.sockets:
-            eventually(lambda path=path: "PONG" in run("redis-cli", "-s", path, "PING").stdout, "a server")
+            eventually(lambda path=path: is_up(path), "a server")
 
     def __enter__(self):
         with contextlib.ExitStack() as stack:
@@ -190,12 +216,12 @@ class Servers:
 
     def command(self, *arguments):
         """The reply of each server."""
-        return [output("redis-cli", "-s", path, *arguments).strip() for path in self.sockets]
+        return [ask(path, *arguments) for path in self.sockets]
 
     def canaries(self):
         """The value of each canary, by server and key."""
         found = zip(self.sockets, self.command("KEYS", "*redlatch-trust*"), strict=True)
-        return {(path.name, key): output("redis-cli", "-s", path, "GET", key) for path, keys in found for key in keys.split()}
+        return {(path.name, key): ask(path, "GET", key) for path, keys in found for key in keys.split()}
 
 
 class Sentinel(Servers):
@@ -236,8 +262,8 @@ class Cluster(Servers):
             raise NotApplicable("Redis 6 cannot choose the port of the cluster bus")
         super().start(stack)
         for index, path in enumerate(self.sockets):
-            output("redis-cli", "-s", path, "CLUSTER", "SET-CONFIG-EPOCH", index + 1)
-            output("redis-cli", "-s", path, "CLUSTER", "ADDSLOTSRANGE", index * 16384 // 3, (index + 1) * 16384 // 3 - 1)
+            ask(path, "CLUSTER", "SET-CONFIG-EPOCH", index + 1)
+            ask(path, "CLUSTER", "ADDSLOTSRANGE", index * 16384 // 3, (index + 1) * 16384 // 3 - 1)
         for index in range(3):
             self.command("CLUSTER", "MEET", "127.0.0.1", self.ports[index], self.ports[3 + index])
         eventually(lambda: all("cluster_state:ok" in info for info in self.command("CLUSTER", "INFO")), "the cluster")

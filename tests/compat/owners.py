@@ -31,6 +31,7 @@ def waits_of(version, servers, name):
 def deadlock_records(old, new, servers):
     """N5 to N7. Each version shows the other's wait-for edges, and confirms a cycle with the other's copy of its probe."""
     old.require("0.4", "deadlock detection")
+    old.tool_output(servers, "trust", "--vouch", "-y")
     with contextlib.ExitStack() as stack:
         cycles = []
         for i, ((patient, victim), mode) in enumerate(itertools.product(((old, new), (new, old)), ({}, SHARED, PERMIT))):
@@ -38,9 +39,8 @@ def deadlock_records(old, new, servers):
             for version, held, wanted, keeps in (patient, f"a{i}", f"b{i}", "1"), (victim, f"b{i}", f"a{i}", "0"):
                 arguments = (servers.urls, "nest", held, wanted, servers.directory / held[0])
                 processes.append(stack.enter_context(version.start_client(*arguments, env={**mode, "KEEP_WAITING": keeps})))
+                expect_equal(processes[-1].stdout.readline(), "held\n", f"the outer lock of {version.name}")
             cycles.append((victim, mode, processes))
-        names = [f"rl:{letter}{i}" for letter in "ab" for i in range(len(cycles))]
-        eventually(lambda: set(servers.command("EXISTS", *names)) == {str(len(names))}, "the outer locks")
         (servers.directory / "a").touch()
         for i, (victim, _, _) in enumerate(cycles):
             eventually(lambda i=i, victim=victim: waits_of(victim, servers, f"a{i}") == [f"b{i}"], f"{victim.name} to show a wait")
