@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* redlatch.hpp - the blocking API for C++17: a Client, Locks and Elections that end by themselves, and Results. Header only.
+/* redlatch.hpp - the blocking API for C++17: a Client, Locks and Elections that end by themselves, a Mutex, and Results. Header only.
  *
  *     auto client = redlatch::Client::open("redis://10.0.0.1").value(); // value() throws std::system_error
  *     auto lock = client.acquire("invoice-42", 10s, 2s);                // without exceptions:
@@ -9,25 +9,39 @@
  *     if (lock->release().status() == RL_LOST) ...                      // the destructor would not tell
  *
  * The rules, units and results are those of redlatch.h, but true means RL_OK; names, keys and values are string_views of any bytes. The
- * functions of a null Client or Lock answer RL_E_INVALID, and a call takes a null Report for none. Only value() throws, and std::bad_alloc
- * comes from where a string is copied (Client::open, import, leader, Report::text); with -fno-exceptions there is no value(). Since 0.2. */
+ * functions of a null Client or Lock answer RL_E_INVALID, and a call takes a null Report for none. Only value() and Mutex's lock() and
+ * lock_shared() throw, and std::bad_alloc comes from where a string is copied (Client::open, import, leader, Report::text, Mutex's
+ * constructor); with -fno-exceptions there is no value(). Since 0.2. */
 #ifndef REDLATCH_HPP
 #define REDLATCH_HPP
 
-#include <redlatch_election.h>
+#include "redlatch_election.h"
 
 #include <chrono>
+#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <exception>
+#include <functional>
 #include <initializer_list>
 #include <memory>
+#include <mutex>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <thread>
 #include <type_traits>
 #include <utility>
+
+/* Clang warns if the result of such a method outlives a temporary object. */
+#if defined(__clang__) && __clang_major__ >= 7
+#define REDLATCH_BORROWED [[clang::lifetimebound]]
+#else
+#define REDLATCH_BORROWED
+#endif
 
 namespace redlatch
 {
@@ -51,42 +65,141 @@ inline const char *last_error() noexcept
     return rl_last_error();
 }
 
-/* An enum rl_status that is not to be overlooked. */
+class Lock;
 template <class T = void> class Result;
+
+/* Nothing in this namespace is part of the API. */
+namespace rli
+{
+using Cause = std::shared_ptr<const std::string>;
+
+/* Keeps the cause of a failure for what(), since the next failure replaces last_error(). Null if none is known. */
+inline Cause cause_of([[maybe_unused]] int status, [[maybe_unused]] const char *own_words) noexcept
+{
+#if defined(__cpp_exceptions)
+    try {
+        std::string_view brief = rl_strstatus(status), line = rl_last_error();
+        if (own_words)
+            return std::make_shared<const std::string>(std::string(brief) + ": " + own_words);
+        if (line.substr(0, brief.size()) == brief)
+            return std::make_shared<const std::string>(line);
+    } catch (const std::bad_alloc &) { /* what() then gives only the status */
+    }
+#endif
+    return nullptr;
+}
+
+class Error final : public std::system_error
+{
+  public:
+    Error(int status, Cause cause) : std::system_error(status, category()), cause_(std::move(cause)) {}
+    const char *what() const noexcept override { return cause_ ? cause_->c_str() : std::system_error::what(); }
+
+  private:
+    Cause cause_;
+};
+
+/* The header itself refuses a call, so last_error() does not know why. */
+struct Refusal {
+    int status;
+    const char *why;
+};
+
+/* A C struct with room for its name. Copying it allocates nothing, and cannot fail. */
+template <class Struct> class WithName : public Struct
+{
+  public:
+    WithName() noexcept : Struct() {}
+    WithName(const WithName &other) noexcept : Struct() { *this = other; }
+    WithName &operator=(const WithName &other) noexcept
+    {
+        const char *start = static_cast<const char *>(other.name);
+        Struct::operator=(other);
+        std::char_traits<char>::move(own_name_, other.own_name_, sizeof own_name_);
+        if (!std::less<const char *>()(start, other.own_name_) && std::less<const char *>()(start, std::end(other.own_name_)))
+            this->name = own_name_ + (start - other.own_name_);
+        return *this;
+    }
+
+  protected:
+    /* A name that does not fit is cut to a length that is still refused. */
+    void own(std::string_view what) noexcept
+    {
+        this->name_len = what.copy(own_name_, RL_MAX_NAME + 1);
+        this->name = own_name_;
+    }
+
+  private:
+    char own_name_[RL_MAX_NAME + 8] = {};
+};
+
+/* This binds to a temporary string with any allocator, and to nothing else. */
+template <class Allocator> using Temporary = const std::basic_string<char, std::char_traits<char>, Allocator> &&;
+} /* namespace rli */
+
+/* An enum rl_status that is not to be overlooked. */
 template <> class [[nodiscard]] Result<void>
 {
   public:
-    explicit Result(int status) noexcept : status_(status) {}
+    explicit Result(int status) noexcept : status_(status), cause_(status == RL_OK ? nullptr : rli::cause_of(status, nullptr)) {}
+    explicit Result(rli::Refusal refusal) noexcept : status_(refusal.status), cause_(rli::cause_of(status_, refusal.why)) {}
     explicit operator bool() const noexcept { return status_ == RL_OK; }
     int status() const noexcept { return status_; }
     const char *message() const noexcept { return rl_strstatus(status_); }
     std::error_code code() const noexcept { return {status_, category()}; }
 #if defined(__cpp_exceptions)
+    /* Throws a std::system_error with code(). Since 0.5 its what() is the last_error() of the call that failed. */
     void value() const
     {
         if (status_ != RL_OK)
-            throw std::system_error(code());
+            throw rli::Error(status_, cause_);
     }
 #endif
 
   private:
     int status_;
+    rli::Cause cause_;
 };
 
-/* A status, and with RL_OK a value. * and -> are for results that are true. */
-template <class T> class [[nodiscard]] Result : public Result<void>
+namespace rli
+{
+template <class T> struct Testable : Result<void> {
+    using Result<void>::Result;
+};
+template <> struct Testable<Lock> : Result<void> {
+    using Result<void>::Result;
+    explicit operator bool() const &noexcept { return status() == RL_OK; }
+    [[deprecated("the lock is released at the end of this expression: write `if (auto lock = client.acquire(...))`, or compare "
+                 "status()")]] explicit
+    operator bool() const &&noexcept
+    {
+        return status() == RL_OK;
+    }
+};
+} /* namespace rli */
+
+/* A status, and with RL_OK a value. * and -> are for results that are true. A Result<Lock> holds the lock only while it lives, so
+ * the compiler warns if a temporary one is tested, or its value() is dropped. */
+template <class T> class [[nodiscard]] Result : public rli::Testable<T>
 {
   public:
-    Result(int status, T value) : Result<void>(status)
+    Result(int status, T value) : rli::Testable<T>(status)
     {
         if (status == RL_OK)
             value_.emplace(std::move(value));
     }
+    explicit Result(rli::Refusal refusal) noexcept : rli::Testable<T>(refusal) {}
     T &operator*() &noexcept { return *value_; }
-    T &&operator*() &&noexcept { return std::move(*value_); }
-    T *operator->() noexcept { return &*value_; }
+    const T &operator*() const &noexcept REDLATCH_BORROWED { return *value_; }
+    T &&operator*() &&noexcept REDLATCH_BORROWED { return std::move(*value_); }
+    T *operator->() noexcept REDLATCH_BORROWED { return &*value_; }
+    const T *operator->() const noexcept REDLATCH_BORROWED { return &*value_; }
 #if defined(__cpp_exceptions)
     T &value() &
+    {
+        return Result<void>::value(), *value_;
+    }
+    const T &value() const &REDLATCH_BORROWED
     {
         return Result<void>::value(), *value_;
     }
@@ -105,8 +218,9 @@ struct Options : rl_options {
     Options() noexcept { rl_options_init_sized(this, sizeof(rl_options)); }
 };
 
-/* One acquisition in full. The name is borrowed: it must live until the call. */
-struct Request : rl_request {
+/* One acquisition in full. Since 0.5 it keeps a copy of a name that is a temporary std::string, and so do its copies; a copy into a plain
+ * rl_request borrows that. Any other name is borrowed: it must live until the call. */
+struct Request : rli::WithName<rl_request> {
     Request(std::string_view what, ms ttl, ms wait = ms(0)) noexcept
     {
         rl_request_init_sized(this, sizeof(rl_request));
@@ -120,15 +234,26 @@ struct Request : rl_request {
     {
         owner = for_owner;
     }
+    template <class Allocator>
+    Request(rli::Temporary<Allocator> what, ms ttl, ms wait = ms(0), std::uint64_t for_owner = 0) noexcept
+        : Request(std::string_view(), ttl, wait, for_owner)
+    {
+        own(what);
+    }
 };
 
-/* All settings of an election. The name is borrowed: it must live until Client::election. Since 0.3. */
-struct ElectionOptions : rl_election_options {
+/* All settings of an election. The name is kept as by a Request; a borrowed one must live until Client::election. Since 0.3. */
+struct ElectionOptions : rli::WithName<rl_election_options> {
     explicit ElectionOptions(std::string_view what) noexcept
     {
         rl_election_options_init_sized(this, sizeof(rl_election_options));
         name = what.data();
         name_len = what.size();
+    }
+    template <class Allocator>
+    explicit ElectionOptions(rli::Temporary<Allocator> what) noexcept : ElectionOptions(std::string_view())
+    {
+        own(what);
     }
 };
 
@@ -187,7 +312,7 @@ class Report
 };
 
 /* A lease. The destructor releases it, in at most node_timeout_ms, unless its Client has ended: then the lease runs out by itself. */
-class Lock
+class [[nodiscard]] Lock
 {
   public:
     Lock() noexcept = default;
@@ -226,8 +351,8 @@ class Lock
     /* The number of a semaphore's permit; -1 for any other lock. Since 0.3. */
     int permit() const noexcept { return rl_lock_permit(get()); }
     /* These belong to the lock. The token is a secret. */
-    std::string_view token() const noexcept { return *this ? rl_lock_token(get()) : std::string_view(); }
-    std::string_view name() const noexcept
+    std::string_view token() const noexcept REDLATCH_BORROWED { return *this ? rl_lock_token(get()) : std::string_view(); }
+    std::string_view name() const noexcept REDLATCH_BORROWED
     {
         std::size_t length = 0;
         const void *bytes = rl_lock_name(get(), &length);
@@ -291,7 +416,7 @@ class Election
     {
         return static_cast<rl_role>(rl_election_role(get()));
     }
-    const rl_leader *previous() const noexcept
+    const rl_leader *previous() const noexcept REDLATCH_BORROWED
     {
         return rl_election_previous(get());
     }
@@ -351,9 +476,12 @@ class Client
     {
         rl_client *client = nullptr;
         std::size_t end = urls.find('\0'); /* nobody means it, and what is behind it would be overlooked */
-        int status = end == urls.npos ? rl_client_new(std::string(urls).c_str(), &options, &client, error_at) : int{RL_E_INVALID};
-        if (error_at && end != urls.npos)
-            *error_at = end;
+        if (end != urls.npos) {
+            if (error_at)
+                *error_at = end;
+            return Result<Client>(rli::Refusal{RL_E_INVALID, "the URLs contain a NUL byte"});
+        }
+        int status = rl_client_new(std::string(urls).c_str(), &options, &client, error_at);
         return {status, Client(client)};
     }
     explicit operator bool() const noexcept { return client_ != nullptr; }
@@ -423,9 +551,9 @@ class Client
     Result<Lock> import(std::string_view name, std::string_view token, std::int64_t fence = 0)
     {
         rl_lock *lock = nullptr;
-        int status = token.find('\0') != token.npos
-                         ? int{RL_E_INVALID}
-                         : rl_lock_import(get(), name.data(), name.size(), std::string(token).c_str(), fence, &lock);
+        if (token.find('\0') != token.npos)
+            return Result<Lock>(rli::Refusal{RL_E_INVALID, "the token contains a NUL byte"});
+        int status = rl_lock_import(get(), name.data(), name.size(), std::string(token).c_str(), fence, &lock);
         return {status, Lock(lock)};
     }
 
@@ -461,5 +589,262 @@ class Client
     std::unique_ptr<rl_client, End> client_;
 };
 
+/* A distributed std::shared_timed_mutex, for std::lock_guard, unique_lock, shared_lock, scoped_lock and condition_variable_any:
+ *
+ *     redlatch::Mutex mutex(client, "invoice-42", 10s);
+ *     std::lock_guard guard(mutex);
+ *     while (mutex.remaining() > 1s && work()) {}
+ *
+ * Each hold is a renewed lock or read lock of that name. Its lease can be lost inside a guard, so check remaining() before each step.
+ * Threads may share one object, and then exclude each other even after a loss. It is not recursive, and takes no part in deadlock
+ * detection. Only the thread that has locked it can unlock it. The client must outlive it. Since 0.5. */
+class Mutex
+{
+  public:
+    /* Called once for each hold whose lease is lost, with the thread that has it; last_error() says why. It runs on the library's thread,
+     * where renewals wait for it, or inside the unlock() that finds the loss; calls for several holds may overlap. unlock() waits for it.
+     * So it must not throw, lock or unlock this Mutex, notify a condition_variable_any that waits with it, or take a mutex that is held
+     * around unlock(). Setting an atomic flag is safe. */
+    using LossHandler = std::function<void(std::thread::id holder)>;
+
+    /* No I/O. The name is copied; a wrong name or ttl fails the first lock. */
+    Mutex(Client &client, std::string_view name, ms ttl, LossHandler on_loss = nullptr)
+        : client_(client.get()), name_(name), ttl_(ttl), on_loss_(std::move(on_loss))
+    {
+    }
+    Mutex(const Mutex &) = delete;
+    Mutex &operator=(const Mutex &) = delete;
+    /* No other call may be running. Holds that are left are released. */
+    ~Mutex()
+    {
+        while (holds_)
+            delete std::exchange(holds_, holds_->next);
+    }
+
+    /* These wait for other holders, and through outages. They throw std::system_error, or without exceptions abort, for what waiting cannot
+     * cure: RL_E_AUTH, RL_E_INVALID and the like, RL_CANCELED after Client::stop, and RL_E_DEADLOCK if this thread holds it already.
+     * After a failed try_lock() of this thread they first pause for up to 2 ms, growing to a second if that goes on. */
+    void lock() { take(false); }
+    void lock_shared() { take(true); }
+
+    /* These return false for any failure, and at once for one that waiting cannot cure. last_error() says why, unless a thread holds this
+     * very object. Servers that do not answer can delay them beyond their time, as rl_acquire_with describes. */
+    [[nodiscard]] bool try_lock() noexcept { return try_once(false); }
+    [[nodiscard]] bool try_lock_shared() noexcept { return try_once(true); }
+    template <class Rep, class Period> [[nodiscard]] bool try_lock_for(const std::chrono::duration<Rep, Period> &timeout)
+    {
+        return try_until<Steady>(false, now<Steady>() + Time(timeout));
+    }
+    template <class Rep, class Period> [[nodiscard]] bool try_lock_shared_for(const std::chrono::duration<Rep, Period> &timeout)
+    {
+        return try_until<Steady>(true, now<Steady>() + Time(timeout));
+    }
+    template <class Clock, class Duration>
+    [[nodiscard]] bool try_lock_until(const std::chrono::time_point<Clock, Duration> &deadline)
+    {
+        return try_until<Clock>(false, deadline.time_since_epoch());
+    }
+    template <class Clock, class Duration>
+    [[nodiscard]] bool try_lock_shared_until(const std::chrono::time_point<Clock, Duration> &deadline)
+    {
+        return try_until<Clock>(true, deadline.time_since_epoch());
+    }
+
+    /* These end the calling thread's hold, if it has one, and block for at most node_timeout_ms and the loss handler. If the servers do not
+     * answer, the lease runs out by itself. */
+    void unlock() noexcept
+    {
+        Hold *hold = own_hold();
+        if (!hold)
+            return;
+        if (!backoff().refused_by)
+            backoff().rounds = 0;
+        if (hold->lock.release().status() == RL_LOST)
+            report_loss(*hold);
+        /* This comes last: the next holder may destroy the Mutex and its client. */
+        std::lock_guard<std::mutex> guard(state_);
+        Hold **link = &holds_;
+        while (*link != hold)
+            link = &(*link)->next;
+        delete std::exchange(*link, hold->next);
+        vacated_.notify_all();
+    }
+    void unlock_shared() noexcept { unlock(); }
+
+    /* For how long the calling thread may still act; <= 0 if its lease is lost, or it has no hold. */
+    ms remaining() const noexcept
+    {
+        const Hold *hold = own_hold();
+        return hold ? hold->lock.remaining() : ms(0);
+    }
+    /* The fencing token of the calling thread's hold; 0 without a hold, or unless the client's options set `fence`. */
+    std::int64_t fence() const noexcept
+    {
+        const Hold *hold = own_hold();
+        return hold ? hold->lock.fence() : 0;
+    }
+
+  private:
+    using Steady = std::chrono::steady_clock;
+    using Time = std::chrono::duration<long double, std::milli>; /* The max() of any duration or time point fits. */
+
+    struct Hold {
+        Hold(Mutex &of, bool is_shared) noexcept : mutex(of), shared(is_shared) {}
+        Mutex &mutex;
+        const bool shared;
+        const std::thread::id thread = std::this_thread::get_id();
+        Hold *next = nullptr;
+        bool reports_loss = false; /* from its entry until the handler is called */
+        Lock lock;                 /* Only its thread uses this. It is destroyed first, which ends the events. */
+    };
+
+    /* std::lock takes one mutex and tries the others. After a refusal it lets go, and begins again with the one that refused. With
+     * FIFO queues the contenders would swap their mutexes for ever, so that lock() first pauses for a random, growing time. Older
+     * libraries always begin with the first mutex. So does a loop that merely tries one mutex under another, so that pause stays short. */
+    struct Backoff {
+        std::size_t refused_by; /* the id() of a Mutex, which may be gone, or 0 */
+        unsigned rounds;
+    };
+    static Backoff &backoff() noexcept
+    {
+        static thread_local Backoff of_thread{};
+        return of_thread;
+    }
+    std::size_t id() const noexcept { return std::hash<std::string>()(name_) | 1U; }
+    void back_off() const
+    {
+        constexpr std::uint64_t first_bound_us = 2000, doublings = 9, doublings_for_another = 3;
+        Backoff &state = backoff();
+        std::size_t refused_by = std::exchange(state.refused_by, 0U);
+        if (!refused_by)
+            return;
+        if (refused_by != id() && state.rounds > doublings_for_another)
+            state.rounds = doublings_for_another;
+        auto seed = static_cast<std::uint64_t>(Steady::now().time_since_epoch().count()) ^ reinterpret_cast<std::uintptr_t>(&state);
+        std::uint64_t random = seed * UINT64_C(0x9e3779b97f4a7c15) >> 32;
+        std::this_thread::sleep_for(
+            std::chrono::microseconds(static_cast<std::int64_t>(random % (first_bound_us << state.rounds))));
+        state.rounds += state.rounds < doublings;
+    }
+
+    template <class Clock> static Time now() { return Clock::now().time_since_epoch(); }
+    static bool is_transient(int status) noexcept
+    {
+        return status == RL_BUSY || status == RL_E_NO_QUORUM || status == RL_E_TOO_SLOW;
+    }
+
+    Hold *own_hold() const noexcept
+    {
+        std::lock_guard<std::mutex> guard(state_);
+        Hold *hold = holds_;
+        while (hold && hold->thread != std::this_thread::get_id())
+            hold = hold->next;
+        return hold;
+    }
+    /* The caller holds state_. An exclusive hold is always alone in the list. */
+    bool admits(bool shared) const noexcept { return !holds_ || (shared && holds_->shared); }
+
+    void report_loss(Hold &hold) noexcept
+    {
+        std::unique_lock<std::mutex> guard(state_);
+        bool first = std::exchange(hold.reports_loss, false);
+        guard.unlock();
+        if (first && on_loss_)
+            on_loss_(hold.thread);
+    }
+    static void on_event(rl_lock *, const rl_event *event, void *data) noexcept
+    {
+        Hold &hold = *static_cast<Hold *>(data);
+        if (event->kind == RL_EVENT_LOST)
+            hold.mutex.report_loss(hold);
+    }
+
+    /* The servers' queue orders all threads, also those of this object. One that has its lease then waits for the holds of this object
+     * that are still being released, or have lost theirs. */
+    Result<> attempt(bool shared, ms wait) noexcept
+    {
+        const Steady::time_point deadline = Steady::now() + wait;
+        if (own_hold())
+            return Result<>(rli::Refusal{RL_E_DEADLOCK, "this thread already holds the mutex"});
+        std::unique_ptr<Hold> hold(new (std::nothrow) Hold(*this, shared));
+        if (!hold)
+            return Result<>(RL_E_NO_MEMORY);
+        Request request(name_, ttl_, wait);
+        request.shared = shared;
+        request.renew = 1;
+        request.on_event = on_event;
+        request.event_data = hold.get();
+        rl_lock *taken = nullptr;
+        if (int status = rl_acquire_with(client_, &request, nullptr, &taken); status != RL_OK)
+            return Result<>(status);
+        hold->lock = Lock(taken);
+
+        /* The guard ends before the hold does, whose release waits for on_event. */
+        std::unique_lock<std::mutex> guard(state_);
+        auto is_admitted = [&] { return admits(shared); };
+        if (wait == forever)
+            vacated_.wait(guard, is_admitted);
+        if (!vacated_.wait_until(guard, deadline, is_admitted) || hold->lock.remaining() <= ms(0))
+            return Result<>(RL_BUSY);
+        hold->reports_loss = true;
+        hold->next = holds_;
+        holds_ = hold.release();
+        return Result<>(RL_OK);
+    }
+
+    void take(bool shared)
+    {
+        back_off();
+        Result<> result = attempt(shared, forever);
+        while (is_transient(result.status()))
+            result = attempt(shared, forever);
+#if defined(__cpp_exceptions)
+        result.value();
+#else
+        if (!result)
+            std::abort();
+#endif
+    }
+
+    bool try_once(bool shared) noexcept
+    {
+        std::unique_lock<std::mutex> guard(state_);
+        bool may_succeed = admits(shared);
+        guard.unlock();
+        if (may_succeed && attempt(shared, ms(0)))
+            return true;
+        backoff().refused_by = id();
+        return false;
+    }
+
+    /* An attempt may end before its time, and the clock may be set back. */
+    template <class Clock> bool try_until(bool shared, Time deadline)
+    {
+        auto left = [deadline] {
+            Time time = deadline - now<Clock>();
+            return time > ms(RL_MAX_TTL_MS) ? ms(RL_MAX_TTL_MS) : time > ms(0) ? std::chrono::ceil<ms>(time) : ms(0);
+        };
+        for (;;) {
+            int status = attempt(shared, left()).status();
+            if (!is_transient(status))
+                return status == RL_OK;
+            ms pause = left();
+            std::this_thread::sleep_for(pause < ms(10) ? pause : ms(10));
+            if (left() == ms(0))
+                return false;
+        }
+    }
+
+    rl_client *const client_;
+    const std::string name_;
+    const ms ttl_;
+    const LossHandler on_loss_;
+    mutable std::mutex state_; /* This guards the list and each reports_loss, and is never held during I/O or the handler. */
+    std::condition_variable vacated_;
+    Hold *holds_ = nullptr;
+};
+
 } /* namespace redlatch */
+
+#undef REDLATCH_BORROWED
 #endif

@@ -114,6 +114,8 @@ class Sandbox:
         if test == "compat":  # it has builds of its own
             return [ROOT / "tests/compat/run.py", "--source", self.tree, "--build-dir", self.build.with_name("compat")]
         program = "tests/sim/sim" if test == "sim" else "tests/test_" + test.replace("/", "_")
+        if test.startswith("cpp/"):
+            program = "tests/system/cpp/test_" + test.removeprefix("cpp/")
         targets = [program]
         if not test.startswith(("sim", "unit/")):
             targets += ["tests/libtestclock.so"]

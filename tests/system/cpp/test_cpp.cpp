@@ -1,11 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_cpp.cpp - redlatch.hpp on a real server. Built twice: with exceptions, and without. */
-extern "C" {
-#include "check.h"
-#include "server.h"
-}
-
-#include <redlatch.hpp>
+#include "fixture.hpp"
 
 #include <poll.h>
 #include <stdexcept>
@@ -15,32 +10,10 @@ extern "C" {
 using namespace std::chrono_literals;
 using redlatch::Client;
 using redlatch::Lock;
+using redlatch::ms;
 using redlatch::Report;
 using redlatch::Request;
 using redlatch::Result;
-
-static ts_server *server;
-
-static int start(void **)
-{
-    server = ts_server_start(nullptr);
-    return 0;
-}
-
-static int stop(void **)
-{
-    ts_server_stop(server);
-    return 0;
-}
-
-static Client client()
-{
-    redlatch::Options options;
-    options.node_timeout_ms = 5000; /* the machine may be busy */
-    auto opened = Client::open(ts_server_url(server), options);
-    ts_check(bool(opened), "open: %s", opened.message());
-    return std::move(*opened);
-}
 
 static Lock take(Client &from, std::string_view name)
 {
@@ -167,6 +140,30 @@ static void value_throws(void **)
     Client none;
     ts_equal(thrown(none), RL_E_INVALID);
 }
+
+static std::string what(const Result<> &result)
+{
+    try {
+        result.value();
+    } catch (const std::system_error &error) {
+        return error.what();
+    }
+    return "";
+}
+
+static void what_gives_the_cause(void **)
+{
+    Client c = client(("unix://" + std::string(ts_server_dir(server)) + "/absent").c_str());
+    auto failed = c.acquire("cause", 30s);
+    std::string cause = redlatch::last_error();
+    ts_check(cause.find("/absent") != cause.npos, "%s", cause.c_str());
+    ts_equal(c.acquire("", 30s).status(), RL_E_INVALID); /* This replaces last_error(). */
+    ts_check(what(failed) == cause, "%s", what(failed).c_str());
+
+    ts_check(what(Result<>(RL_LOST)) == rl_strstatus(RL_LOST), "another failure's cause: %s", what(Result<>(RL_LOST)).c_str());
+    std::string nul("a\0b", 3);
+    ts_check(what(Client::open(nul)).find("NUL") != cause.npos && what(c.import("a", nul)).find("NUL") != cause.npos, "stale");
+}
 #endif
 
 /* ---- What is asked for --------------------------------------------------------------------------------------------------------- */
@@ -179,6 +176,67 @@ static void names_are_any_bytes(void **)
     ts_check(lock.name() == "a\0b"sv && shorter.name() == "a"sv, "names");
     ts_equal(c.acquire("", 1s).status(), RL_E_INVALID);
     ts_equal(c.acquire(std::string_view(), 1s).status(), RL_E_INVALID);
+}
+
+static_assert(std::is_nothrow_constructible_v<Request, std::string, ms, ms> && std::is_nothrow_copy_constructible_v<Request>);
+static_assert(std::is_nothrow_constructible_v<Request, const char *, ms, ms> && std::is_nothrow_copy_assignable_v<Request>);
+static_assert(std::is_nothrow_constructible_v<redlatch::ElectionOptions, const std::string>);
+
+template <class Struct> static std::string_view name_in(const Struct &options)
+{
+    return {static_cast<const char *>(options.name), options.name_len};
+}
+
+/* Each source is overwritten after it has been copied or moved. */
+template <class Named, class... Rest> static Named passed_on(const std::string &name, Rest... rest)
+{
+    const Named other("another", rest...), overwriting(std::string(RL_MAX_NAME, 'x'), rest...);
+    std::string temporary = name;
+    Named made(std::move(temporary), rest...), assigned = other;
+    temporary.assign(name.size(), 'x');
+    Named copied = made;
+    made = overwriting;
+    assigned = copied;
+    copied = overwriting;
+    Named moved = std::move(assigned);
+    assigned = overwriting;
+    ts_check(name_in(moved) == name, "the name has changed");
+    return moved;
+}
+
+static void a_temporary_name_is_owned(void **)
+{
+    Client c = client();
+    for (const std::string &name : {std::string("a\0b", 3), std::string(RL_MAX_NAME, 'n')}) {
+        auto lock = c.acquire(passed_on<Request>(name, 30s));
+        ts_check(lock && lock->name() == name, "%s", lock.message());
+        ts_check(name_in(passed_on<redlatch::ElectionOptions>(name)) == name, "the name of an election");
+    }
+    ts_equal(c.acquire(Request(std::string(2 * RL_MAX_NAME, 'n'), 30s)).status(), RL_E_INVALID);
+    ts_equal(c.election(redlatch::ElectionOptions(std::string(RL_MAX_NAME + 1, 'n'))).status(), RL_E_INVALID);
+    const Request full(std::string("full"), 30s, 2s, 7);
+    ts_check(full.ttl_ms == 30000 && full.wait_ms == 2000 && full.owner == 7 && full.size == sizeof(rl_request), "fields");
+}
+
+static void other_names_are_borrowed(void **)
+{
+    Client c = client();
+    const rl_request plain = Request("literal", 30s);
+    const auto lock = c.acquire(plain);
+    ts_check(lock && lock->name() == "literal" && (*lock).remaining() > 0s, "%s", lock.message());
+
+    std::string name = "variable";
+    const rl_election_options options = redlatch::ElectionOptions(name);
+    ts_check(Request(name, 30s).name == name.data() && options.name == name.data(), "a variable was copied");
+    Request renamed(std::string("owned"), 30s);
+    renamed.name = name.data();
+    ts_check(Request(renamed).name == name.data(), "a copy went back to the owned name");
+
+    rl_request_init(&renamed); /* The macro passes the size of the whole Request. */
+    renamed.name = name.data();
+    renamed.name_len = name.size();
+    renamed.ttl_ms = 30000;
+    ts_equal(c.acquire(Request(renamed)).status(), RL_OK);
 }
 
 static void a_renewed_lock_is_lost(void **)
@@ -390,12 +448,19 @@ static void an_owner_reenters_its_lock(void **)
     ts_equal(c.acquire("nested", 30s).status(), RL_OK);
 }
 
-static CMUnitTest test(const char *name, CMUnitTestFunction fn)
+static void a_write_lock_is_not_downgraded(void **)
 {
-    return {name, fn, ts_setup_named, ts_teardown, const_cast<char *>(name)};
+    Client c = client();
+    Request request("downgrade", 30s, 0s, redlatch::thread_owner);
+    auto writer = c.acquire(request);
+    request.shared = 1;
+    auto reader = c.acquire(request);
+    ts_check(writer && reader && writer->release(), "%s", redlatch::last_error());
+    ts_equal(c.acquire_shared("downgrade", 30s).status(), RL_BUSY);
+    ts_equal(reader->release().status(), RL_OK);
+    ts_equal(c.acquire_shared("downgrade", 30s).status(), RL_OK);
 }
 
-#define CPP_TEST(fn) test(#fn, fn)
 int main()
 {
     const struct CMUnitTest tests[] = {
@@ -406,8 +471,11 @@ int main()
         CPP_TEST(a_failure_is_a_result),
 #if defined(__cpp_exceptions)
         CPP_TEST(value_throws),
+        CPP_TEST(what_gives_the_cause),
 #endif
         CPP_TEST(names_are_any_bytes),
+        CPP_TEST(a_temporary_name_is_owned),
+        CPP_TEST(other_names_are_borrowed),
         CPP_TEST(a_renewed_lock_is_lost),
         CPP_TEST(another_goes_on_with_it),
         CPP_TEST(writes_check_the_fence),
@@ -416,6 +484,7 @@ int main()
         CPP_TEST(readers_exclude_only_the_writer),
         CPP_TEST(permits_are_numbered),
         CPP_TEST(an_owner_reenters_its_lock),
+        CPP_TEST(a_write_lock_is_not_downgraded),
         CPP_TEST(an_election_runs_the_work),
         CPP_TEST(an_election_tells_its_events),
     };
