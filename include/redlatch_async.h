@@ -22,9 +22,9 @@
 #ifndef REDLATCH_ASYNC_H
 #define REDLATCH_ASYNC_H
 
-#include <redlatch_election.h>
-#include <redlatch_log.h>
-#include <redlatch_stats.h>
+#include "redlatch_election.h"
+#include "redlatch_log.h"
+#include "redlatch_stats.h"
 
 #ifdef __cplusplus
 extern "C" {

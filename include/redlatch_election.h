@@ -27,7 +27,7 @@
 #ifndef REDLATCH_ELECTION_H
 #define REDLATCH_ELECTION_H
 
-#include <redlatch.h>
+#include "redlatch.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -7,7 +7,7 @@
 #ifndef REDLATCH_EVENT_H
 #define REDLATCH_EVENT_H
 
-#include <redlatch_async.h>
+#include "redlatch_async.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -6,7 +6,7 @@
 #ifndef REDLATCH_HIREDIS_H
 #define REDLATCH_HIREDIS_H
 
-#include <redlatch.h>
+#include "redlatch.h"
 
 #include <errno.h>
 

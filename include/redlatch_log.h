@@ -7,7 +7,7 @@
 #ifndef REDLATCH_LOG_H
 #define REDLATCH_LOG_H
 
-#include <redlatch.h>
+#include "redlatch.h"
 
 #ifdef __cplusplus
 extern "C" {

@@ -7,7 +7,7 @@
 #ifndef REDLATCH_STATS_H
 #define REDLATCH_STATS_H
 
-#include <redlatch.h>
+#include "redlatch.h"
 
 #ifdef __cplusplus
 extern "C" {

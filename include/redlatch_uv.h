@@ -5,7 +5,7 @@
 #ifndef REDLATCH_UV_H
 #define REDLATCH_UV_H
 
-#include <redlatch_async.h>
+#include "redlatch_async.h"
 #include <uv.h>
 
 static inline void rli_uv_ready(uv_poll_t *handle, int status, int events)

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Each public header compiles alone without a warning, as C11 and as C++11 (.hpp: as C++17, with exceptions and without), and beside GNU
-# readline, which owns many rl_ names.
+# readline, which owns many rl_ names. There is no -I for them, since a vendored copy has none.
 # usage: headers.sh "CC" HEADER...
 set -eu
 cc=$1
@@ -15,7 +15,7 @@ trap 'rm -f "$source"' EXIT
 # shellcheck disable=SC2086
 compile() { # LANGUAGE STANDARD COMPILER: the includes come from stdin
     cat >"$source"
-    $3 -x "$1" -std="$2" $warnings $extra -I"$dir" -fsyntax-only "$source" || { echo "failed: $3 -std=$2"; cat "$source"; exit 1; }
+    $3 -x "$1" -std="$2" $warnings $extra -fsyntax-only "$source" || { echo "failed: $3 -std=$2"; cat "$source"; exit 1; }
 }
 
 cxx=
@@ -31,13 +31,13 @@ else
 fi
 
 for header in "$@"; do
-    dir=$(dirname "$header")
+    path=$(realpath "$header")
     name=$(basename "$header")
     extra='' before=''
     if [ "$name" != "${name%.hpp}" ]; then
         for mode in '' '-fno-exceptions -fno-rtti'; do
-            [ -z "$cxx" ] || printf '#include <%s>\n' "$name" | compile c++ c++17 "$cxx $mode"
-            [ -z "$cxx" ] || [ -z "$beside" ] || printf "$beside#include <%s>\n" "$name" | compile c++ gnu++17 "$cxx $mode"
+            [ -z "$cxx" ] || printf '#include <%s>\n' "$path" | compile c++ c++17 "$cxx $mode"
+            [ -z "$cxx" ] || [ -z "$beside" ] || printf "$beside#include <%s>\n" "$path" | compile c++ gnu++17 "$cxx $mode"
         done
         echo "$name compiles"
         continue
@@ -52,13 +52,13 @@ for header in "$@"; do
         pkg-config --exists "$package" || { echo "no $package: $name is not tried"; continue; }
         extra="-D_GNU_SOURCE $(pkg-config --cflags "$package" | sed 's/-I/-isystem /g')"
     fi
-    use="$before#include <$name>\nint use_of_header(void);\nint use_of_header(void) { return 0; }\n"
+    use="$before#include <$path>\nint use_of_header(void);\nint use_of_header(void) { return 0; }\n"
     # The formats are ours.
     # shellcheck disable=SC2059
     {
         printf "$use" | compile c c11 "$cc"
         [ -z "$beside" ] || printf "$beside$use" | compile c gnu11 "$cc"
-        [ -z "$beside" ] || printf "$before#include <$name>\n$beside" | compile c gnu11 "$cc"
+        [ -z "$beside" ] || printf "$before#include <$path>\n$beside" | compile c gnu11 "$cc"
         [ -z "$cxx" ] || printf "$use" | compile c++ c++11 "$cxx"
         [ -z "$cxx" ] || [ -z "$beside" ] || printf "$beside$use" | compile c++ gnu++11 "$cxx"
     }
