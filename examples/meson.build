@@ -16,6 +16,11 @@ transfer = executable('transfer', 'transfer.c', dependencies: redlatch_dep)
 executable('quickstart', 'quickstart.c', dependencies: redlatch_dep)
 executable('failover', 'failover.c', dependencies: redlatch_dep)
 subdir('fencing')
+# In the order of the arguments of tests/system/guide_recipes.sh.
+guide_recipes = [
+  executable('stampede', 'stampede.c', dependencies: redlatch_dep),
+  executable('break_lock', 'break_lock.c', dependencies: redlatch_dep),
+]
 
 # In the order of the arguments of tests/system/embedding.sh.
 embedding_examples = [

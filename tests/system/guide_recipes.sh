@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# The recipes of the guide do what their first lines say.
+# usage: guide_recipes.sh STAMPEDE BREAK_LOCK TEST_BILLING
+set -euo pipefail
+stampede=$(realpath "$1") break_lock=$(realpath "$2") test_billing=$(realpath "$3")
+# shellcheck source=tests/system/fleet/servers.sh
+. "$(dirname "$0")/fleet/servers.sh"
+servers_start 3 unix
+cd "$servers_dir"
+
+# ask SERVER COMMAND...
+ask() {
+    redis-cli -s "${SERVER_URLS[$1]#unix://}" "${@:2}"
+}
+
+# refuses WORDS NAME
+refuses() {
+    ! "$break_lock" "$(servers_urls)" "$2" 2>error && grep "$1" error
+}
+
+callers=()
+for i in 1 2 3 4 5 6; do
+    "$stampede" "${SERVER_URLS[0]}" entry >"caller-$i" &
+    callers+=($!)
+done
+for caller in "${callers[@]}"; do
+    wait "$caller"
+done
+diff <(sort caller-*) <(printf "%s: $(cat entry)\n" cached cached cached cached cached computed)
+"$stampede" "unix://$PWD/absent" entry | grep '^cached' # A hit needs no server.
+
+ask 0 flushall
+holder=0123456789abcdef0123456789abcdef:worker stray=ffffffffffffffffffffffffffffffff:stray
+ask 0 set rl:job "$stray" px 600000
+for server in 1 2; do
+    ask "$server" set rl:job "$holder" px 600000
+    ask "$server" set rl:foreign somebody px 600000
+done
+"$break_lock" "$(servers_urls)" job | grep -x 'took job away from worker'
+[ "$(ask 0 get rl:job) $(ask 1 exists rl:job) $(ask 2 exists rl:job)" = "$stray 0 0" ]
+refuses 'nobody holds it' free
+refuses 'another library' foreign
+
+"$test_billing"
