@@ -9,7 +9,6 @@ redlatch_sources += files(
   'last_error.c',
   'loss_cause.c',
   'lost.c',
-  'maintenance.c',
   'report.c',
   'status.c',
 )

@@ -5,11 +5,11 @@
 #ifndef RLI_GREETING_H
 #define RLI_GREETING_H
 
-#include "core/slot_map.h"
 #include "env/env.h"
 #include "env/url.h"
 #include "proto/answer.h"
 #include "proto/codec.h"
+#include "proto/hash_slot.h"
 #include "proto/script.h"
 
 enum { RLI_MAX_GREETING = 11 + RLI_SCRIPTS, RLI_MAX_PEER = 128 };

@@ -467,7 +467,7 @@ RLI_COLD static void take_by_reader(struct rli_node *node, const char *bytes, si
 
     while (wants_replies(node)) {
         bool is_for_request = node->state != RLI_NODE_GREETING && node->owed.first && node->owed.first->owner;
-        struct rli_map_parser *parser = is_for_request ? node->parser : NULL;
+        struct rli_parser *parser = is_for_request ? node->parser : NULL;
         enum rli_next next = fed ? rli_codec_next_map(node->conn.codec, parser, &reply) : RLI_NEXT_VIOLATION;
         if (next == RLI_NEXT_NONE)
             return;

@@ -200,7 +200,7 @@ struct rli_node {
     const struct rli_url *origin;      /* its voter's URL, if that does not list the node's host; else NULL */
     const struct rli_url_host *target; /* from the address map: where it connects instead of the URL's host; or NULL */
     const char *named_id;              /* of a primary: the run id or cluster node id that its server must have, or ""; else NULL */
-    struct rli_map_parser *parser;     /* of a source: reads its answers */
+    struct rli_parser *parser;         /* of a source: reads its answers */
     struct rli_link link;
     enum rli_node_state state;
     uint32_t want; /* mask of enum rli_want: for the driver, who clears what it did */

@@ -2,7 +2,7 @@
 /* type.h - lock types: how a lock is kept on a server, and what the engine may do with it. The quorum, the lease and the state
  * machines are the same for all types.
  *
- * A new type is a file that defines its struct rli_lock_type, an entry in the enum below, and one in modules/modules.c. */
+ * A new type is a file that defines its struct rli_lock_type, an entry in the enum below, and one in modules/lock_types.c. */
 #ifndef RLI_TYPE_H
 #define RLI_TYPE_H
 

@@ -45,7 +45,7 @@ struct rli_exchange {
 };
 
 struct rli_maintenance {
-    /* The caller of api/maintenance.h sets these. */
+    /* The caller of maintenance/entry.h sets these. */
     uint32_t version; /* This is the RL_VERSION_NUMBER that it was built with. */
     void (*say)(const char *line);
     struct rli_keyspace keyspaces[RLI_MAX_KEYSPACES]; /* The first is the client's own, and is filled in. */

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 redlatch_sources += files(
+  'entry.c',
   'group.c',
   'handover.c',
   'marker.c',

@@ -3,7 +3,7 @@
 #ifndef RLI_REPLICATION_H
 #define RLI_REPLICATION_H
 
-#include "core/slot_map.h"
+#include "discovery/slot_map.h"
 #include "os/instant.h"
 
 enum { RLI_ID = 41, RLI_MAX_MEMBERS = 32 };

@@ -3,9 +3,9 @@
 #ifndef RLI_MAINTENANCE_SERVER_H
 #define RLI_MAINTENANCE_SERVER_H
 
+#include "discovery/admin.h"
 #include "maintenance/maintenance.h"
 #include "maintenance/replication.h"
-#include "topology/admin.h"
 
 struct rli_server {
     struct rli_maintenance *m;

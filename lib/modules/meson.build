@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: MIT
 redlatch_sources += files(
-  'modules.c',
+  'lock_types.c',
+  'owner_calls.c',
+  'topologies.c',
 )

@@ -33,10 +33,24 @@ void rli_codec_speak_resp3(struct rli_codec *codec);
 enum rli_next { RLI_NEXT_REPLY, RLI_NEXT_NONE, RLI_NEXT_VIOLATION };
 enum rli_next rli_codec_next(struct rli_codec *codec, struct rli_reply *ret);
 
-/* The same, while the next reply owed is a topology reply: its elements are passed to the parser, and the limits of T9 apply.
+/* One element of a reply, in the order of the stream. RLI_ELEMENT_DISCARD says that those so far were of a push, not of the reply. */
+struct rli_element {
+    enum { RLI_ELEMENT_ARRAY, RLI_ELEMENT_TEXT, RLI_ELEMENT_INTEGER, RLI_ELEMENT_NULL, RLI_ELEMENT_DISCARD } type;
+    uint32_t depth; /* 0: the reply itself */
+    uint32_t index; /* within its array */
+    int64_t number; /* an integer's value, or the length of an array or text */
+    const char *text;
+};
+
+struct rli_parser { /* the first member of whatever reads a nested reply */
+    void (*on_element)(struct rli_parser *parser, const struct rli_element *element);
+};
+
+enum { RLI_MAX_MAP_BYTES = 4 * 1024 * 1024 };
+
+/* The same as rli_codec_next, while the next reply owed is a topology reply: its elements are passed to the parser, and the limits of T9 apply.
  * The parser may be NULL. */
-struct rli_map_parser;
-enum rli_next rli_codec_next_map(struct rli_codec *codec, struct rli_map_parser *parser, struct rli_reply *ret);
+enum rli_next rli_codec_next_map(struct rli_codec *codec, struct rli_parser *parser, struct rli_reply *ret);
 
 /* Have bytes of a reply come that is not whole yet, or never will be? */
 bool rli_codec_partial(const struct rli_codec *codec);

@@ -2,7 +2,6 @@
 /* hash_slot.c - the key distribution of the Redis Cluster specification. */
 #include "proto/hash_slot.h"
 
-#include "core/slot_map.h"
 #include "os/hot.h"
 
 #include <string.h>

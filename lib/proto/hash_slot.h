@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+enum { RLI_SLOTS = 16384, RLI_NODE_ID = 40 }; /* the slots of a cluster, and the length of a node's id */
+
 /* 0 .. 16383: the CRC16 of the key's hash tag, or of the whole key if it has none. */
 uint16_t rli_hash_slot(const char *key, size_t key_len);
 

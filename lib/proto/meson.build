@@ -6,7 +6,6 @@ redlatch_sources += files(
   'digest.c',
   'facts.c',
   'hash_slot.c',
-  'map_parser.c',
   'names.c',
   'resp3.c',
   'sidekey.c',

@@ -3,8 +3,8 @@
  * and so is their majority. The first byte selects the command and the size of the pieces in which the rest arrives. */
 #include "fuzz.h"
 
+#include "discovery/map_parser.h"
 #include "proto/codec.h"
-#include "proto/map_parser.h"
 
 enum { MAX_REPLIES = 5 };
 
@@ -55,7 +55,7 @@ static void check_queries(const uint8_t *data, size_t size)
         MUST(codec);
         rli_map_parser_begin(&parser, command, (struct rli_map_source){"h", 1, 0}, &map);
         parser.list = command == RLI_SENTINEL_SENTINELS ? &list : NULL;
-        if (rli_codec_feed(codec, (const char *)data, size) && rli_codec_next_map(codec, &parser, &reply) == RLI_NEXT_REPLY)
+        if (rli_codec_feed(codec, (const char *)data, size) && rli_codec_next_map(codec, &parser.base, &reply) == RLI_NEXT_REPLY)
             MUST(rli_map_parser_end(&parser, &reply) == RLI_MAP_OK || !map.range_count);
         MUST(list.count <= RLI_MAX_KNOWN_SENTINELS && map.primary_count <= 1);
         for (uint32_t i = 0; i < list.count; i++)
@@ -86,7 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t at = 1; at < size && next == RLI_NEXT_NONE; at += step) {
         if (!rli_codec_feed(codec, (const char *)data + at, size - at < step ? size - at : step))
             break;
-        while (count < MAX_REPLIES && (next = rli_codec_next_map(codec, &parser, &reply)) == RLI_NEXT_REPLY) {
+        while (count < MAX_REPLIES && (next = rli_codec_next_map(codec, &parser.base, &reply)) == RLI_NEXT_REPLY) {
             if (reply.type == RLI_PUSH)
                 continue;
             MUST(rli_map_parser_end(&parser, &reply) == RLI_MAP_OK || !maps[count].range_count);

@@ -20,18 +20,17 @@ from pathlib import Path
 LIB = Path(__file__).resolve().parents[2] / "lib"
 
 CORE = ["os", "core", "proto", "env", "conn", "topology", "lock", "engine", "io", "api"]
-TABLES = "modules/modules.c"
 
 # The folders that are not listed are sets of independent modules, each with a header of its own.
 INTERFACES = {
     "conn": {"node.h"},
-    "topology": {"topology.h", "admin.h"},
+    "topology": {"topology.h"},
     "lock": {"lock.h", "type.h"},
     "engine": {"engine.h"},
     "election": {"office.h"},
     "deadlock": set(),
     "io": {"io.h"},
-    "maintenance": {"maintenance.h"},
+    "discovery": {"admin.h", "slot_map.h"},
     "check": set(),
     "metrics": set(),
     "config": set(),
@@ -91,7 +90,7 @@ def problems(order, files, includes, calls, core=CORE):
             yield f"{path}: not in a folder of lib/meson.build"
     if core != order[: len(core)]:
         yield "an optional feature stands among the folders of the core"
-    calls = {(source, target) for source, target in calls if target != TABLES}
+    calls = {(source, target) for source, target in calls if folder(target) != "modules"}
     rank = {name: number for number, name in enumerate(order)}
     forward = set()
     for verb, edges in (("includes", includes), ("calls", calls)):
@@ -113,7 +112,7 @@ def problems(order, files, includes, calls, core=CORE):
 def self_test():
     core = ["core", "conn", "api"]
     order, files = [*core, "election", "modules"], ["core/a.c", "core/b.c", "conn/node.c", "api/c.c"]
-    includes, calls = {("api/c.c", "conn/node.h"), ("core/a.c", "core/b.h")}, {("core/a.c", "core/b.c"), ("api/c.c", TABLES)}
+    includes, calls = {("api/c.c", "conn/node.h"), ("core/a.c", "core/b.h")}, {("core/a.c", "core/b.c"), ("api/c.c", "modules/table.c")}
     planted = [
         ("of a later folder", set(), {("api/c.c", "election/elect.c")}),
         ("of a later folder", {("core/a.c", "conn/node.h")}, set()),

@@ -3,7 +3,7 @@
 #ifndef TOOL_MAINTENANCE_H
 #define TOOL_MAINTENANCE_H
 
-#include "api/maintenance.h"
+#include "maintenance/entry.h"
 
 enum { EXIT_GRACE_PERIOD = 1 };
 

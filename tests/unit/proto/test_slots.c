@@ -3,10 +3,10 @@
  * per slot (T1, T3), and the check of announced addresses (T8). Nothing here opens a socket. */
 #include "../fake_port.h"
 
+#include "discovery/map_parser.h"
 #include "os/sock_scope.h"
 #include "proto/codec.h"
 #include "proto/hash_slot.h"
-#include "proto/map_parser.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>
@@ -87,7 +87,8 @@ static int parse_in_steps(enum rli_map_command command, const char *bytes, size_
             break;
         }
         assert_true(rli_codec_feed(codec, piece, length));
-        for (enum rli_next next; result == INCOMPLETE && (next = rli_codec_next_map(codec, &parser, &reply)) != RLI_NEXT_NONE;) {
+        for (enum rli_next next;
+             result == INCOMPLETE && (next = rli_codec_next_map(codec, &parser.base, &reply)) != RLI_NEXT_NONE;) {
             if (next == RLI_NEXT_VIOLATION)
                 result = VIOLATION;
             else if (reply.type != RLI_PUSH)
@@ -544,7 +545,7 @@ static void the_sentinels_heard_from_last_are_kept(void **state)
                      i, age * 300);
         assert_true(rli_codec_feed(reader, text, (size_t)length));
     }
-    assert_int_equal(rli_codec_next_map(reader, &parser, &reply), RLI_NEXT_REPLY);
+    assert_int_equal(rli_codec_next_map(reader, &parser.base, &reply), RLI_NEXT_REPLY);
     assert_int_equal(rli_map_parser_end(&parser, &reply), RLI_MAP_OK);
     assert_int_equal(list.count, RLI_MAX_KNOWN_SENTINELS);
     for (uint32_t i = 0; i < list.count; i++) {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* shard.h - a primary that a poll has named, with its connection and its canary's key. Private to topology/. */
+/* shard.h - a primary that a poll has named, with its connection and its canary's key. Private to discovery/. */
 #ifndef RLI_SHARD_H
 #define RLI_SHARD_H
 
 #include "conn/node.h"
-#include "core/slot_map.h"
+#include "discovery/slot_map.h"
 
 enum { RLI_MAX_REFUSED_SLOTS = 4, RLI_CANARY_KEY = RL_MAX_PREFIX + sizeof RLI_CANARY_NAME + sizeof ":{4294967295}" };
 

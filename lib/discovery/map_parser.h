@@ -5,19 +5,15 @@
  * These replies are nested and may be large, so the codec passes their elements to the parser as they arrive:
  *
  *     rli_map_parser_begin(&parser, ...);                  when the command is sent
- *     rli_codec_next_map(codec, &parser, &reply);          instead of rli_codec_next, while that reply is the next one owed
+ *     rli_codec_next_map(codec, &parser.base, &reply);          instead of rli_codec_next, while that reply is the next one owed
  *     rli_map_parser_end(&parser, &reply);                 with the reply, also if rli_codec_take returned it
  *
  * A reply that is valid RESP but no valid map leaves the connection usable. */
 #ifndef RLI_MAP_PARSER_H
 #define RLI_MAP_PARSER_H
 
-#include "core/slot_map.h"
-
-struct rli_element;
-struct rli_reply;
-
-enum { RLI_MAX_MAP_BYTES = 4 * 1024 * 1024 };
+#include "discovery/slot_map.h"
+#include "proto/codec.h"
 
 enum rli_map_command { RLI_CLUSTER_SLOTS, RLI_SENTINEL_MASTER, RLI_SENTINEL_ADDRESS, RLI_SENTINEL_SENTINELS };
 
@@ -52,6 +48,7 @@ struct rli_sentinel_list {
 };
 
 struct rli_map_parser {
+    struct rli_parser base; /* first */
     struct rli_slot_map *map;
     struct rli_map_source source;
     enum rli_map_command command;
@@ -60,8 +57,6 @@ struct rli_map_parser {
     bool promoting;           /* result of SENTINEL MASTER: the epoch is already the new primary's, but the address is not (T15) */
     /* This receives the result of SENTINEL SENTINELS. The caller empties it, and sets it after rli_map_parser_begin. */
     struct rli_sentinel_list *list;
-    /* This takes the elements of a reply that is no map. A parser that has it is neither begun nor ended. */
-    void (*on_element)(struct rli_map_parser *parser, const struct rli_element *element);
 
     /* private */
     enum rli_map_status status;
@@ -84,15 +79,5 @@ enum rli_map_status rli_map_parser_end(struct rli_map_parser *parser, const stru
 
 /* For a report, such as "slot ranges overlap". Static. */
 const char *rli_map_status_text(enum rli_map_status status);
-
-/* For the codec: one element of the reply, in the order of the stream. */
-struct rli_element {
-    enum { RLI_ELEMENT_ARRAY, RLI_ELEMENT_TEXT, RLI_ELEMENT_INTEGER, RLI_ELEMENT_NULL } type;
-    uint32_t depth; /* 0: the reply itself */
-    uint32_t index; /* within its array */
-    int64_t number; /* an integer's value, or the length of an array or text */
-    const char *text;
-};
-void rli_map_parser_element(struct rli_map_parser *parser, const struct rli_element *element);
 
 #endif

@@ -7,8 +7,8 @@
 #ifndef RLI_DISCOVERY_H
 #define RLI_DISCOVERY_H
 
-#include "topology/shard.h"
-#include "topology/sources.h"
+#include "discovery/shard.h"
+#include "discovery/sources.h"
 
 struct rli_discovery_rules {
     struct rli_poll_rules poll;

@@ -7,10 +7,10 @@
  * - A request that creates a key is routed again only if it is known not to have been executed (T6).
  * - A held reply reaches the engine only when a fresh poll names the server that gave it (T2).
  * - The unrouted node's `expires` is the time of the next tick; schedule() ends every entry point. */
-#include "topology/discovery.h"
+#include "discovery/discovery.h"
 
+#include "discovery/placeholder.h"
 #include "env/log.h"
-#include "topology/placeholder.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* cluster.c - the topology of a redis+cluster:// URL: a primary for each hash slot, named by the majority
  * of the primaries. Each shard has a canary of its own, in one of its slots (T10). */
+#include "discovery/discovery.h"
+#include "discovery/search.h"
 #include "proto/hash_slot.h"
-#include "topology/discovery.h"
-#include "topology/search.h"
 
 #include <stdio.h>
 

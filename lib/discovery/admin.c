@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* admin.c - shows maintenance/ what a voter's polls have found, and where its canaries lie. */
-#include "topology/admin.h"
+#include "discovery/admin.h"
 
-#include "topology/discovery.h"
+#include "discovery/discovery.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -7,7 +7,7 @@
  * A placeholder is no valid canary, so every client takes it for a data loss, and it makes nothing trusted. It therefore needs
  * neither a poll (T3) nor a handshake: it is one SET NX on the connection that polls the shard. That matters because a client
  * may close, or stop driving its connections, a millisecond later. */
-#include "topology/placeholder.h"
+#include "discovery/placeholder.h"
 
 static bool applies(const struct rli_sources *sources, uint32_t count)
 {

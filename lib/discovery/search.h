@@ -4,7 +4,7 @@
 #ifndef RLI_SEARCH_H
 #define RLI_SEARCH_H
 
-#include "topology/sources.h"
+#include "discovery/sources.h"
 
 /* Asks the other addresses of the seeds' names, once the first ones have led to no majority. */
 void rli_search_cluster(struct rli_sources *sources, rli_instant now);

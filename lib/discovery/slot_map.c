@@ -3,7 +3,7 @@
  *
  * Votes are counted per slot, because whole maps differ while slots move. The count walks all maps in step, from one
  * range boundary to the next, so its cost follows the number of ranges and not the number of slots. */
-#include "core/slot_map.h"
+#include "discovery/slot_map.h"
 
 #include "os/port.h"
 

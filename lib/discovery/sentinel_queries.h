@@ -8,7 +8,7 @@
 #define RLI_SENTINEL_QUERIES_H
 
 #include "conn/node.h"
-#include "proto/map_parser.h"
+#include "discovery/map_parser.h"
 
 enum rli_sentinel_query { RLI_QUERY_ID, RLI_QUERY_UPTIME, RLI_QUERY_SENTINELS, RLI_QUERY_ADDRESS, RLI_SENTINEL_QUERIES };
 

@@ -7,7 +7,7 @@
  *     SENTINEL SENTINELS                  [[field, value, ...], ...]
  *
  * Replicas, metadata and unknown fields are skipped. After the first fault the rest of the reply is ignored. */
-#include "proto/map_parser.h"
+#include "discovery/map_parser.h"
 
 #include "proto/reply.h"
 
@@ -327,17 +327,12 @@ static void read_sentinel_element(struct rli_map_parser *parser, const struct rl
 
 /* ---- Any reply ---- */
 
-void rli_map_parser_begin(struct rli_map_parser *parser, enum rli_map_command command, struct rli_map_source source,
-                          struct rli_slot_map *map)
+static void on_element(struct rli_parser *base, const struct rli_element *element)
 {
-    *parser = (struct rli_map_parser){.map = map, .source = source, .command = command, .primary.source_scope = source.scope};
-    rli_slot_map_clear(map);
-}
+    struct rli_map_parser *parser = (struct rli_map_parser *)base;
 
-void rli_map_parser_element(struct rli_map_parser *parser, const struct rli_element *element)
-{
-    if (parser->on_element) {
-        parser->on_element(parser, element);
+    if (element->type == RLI_ELEMENT_DISCARD) {
+        rli_map_parser_begin(parser, parser->command, parser->source, parser->map);
         return;
     }
     parser->started |= element->depth == 0;
@@ -347,6 +342,14 @@ void rli_map_parser_element(struct rli_map_parser *parser, const struct rli_elem
         read_cluster_element(parser, element);
     else
         read_sentinel_element(parser, element);
+}
+
+void rli_map_parser_begin(struct rli_map_parser *parser, enum rli_map_command command, struct rli_map_source source,
+                          struct rli_slot_map *map)
+{
+    *parser = (struct rli_map_parser){
+        .base = {on_element}, .map = map, .source = source, .command = command, .primary.source_scope = source.scope};
+    rli_slot_map_clear(map);
 }
 
 enum rli_map_status rli_map_parser_end(struct rli_map_parser *parser, const struct rli_reply *reply)

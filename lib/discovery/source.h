@@ -3,7 +3,7 @@
 #ifndef RLI_SOURCE_H
 #define RLI_SOURCE_H
 
-#include "topology/sentinel_queries.h"
+#include "discovery/sentinel_queries.h"
 
 struct rli_source {
     struct rli_source *next;

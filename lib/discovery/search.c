@@ -2,7 +2,7 @@
 /* search.c - turns the addresses of seeds, and the Sentinels' lists of each other, into sources of the running poll.
  *
  * A search keeps no state: it starts from what the sources know, and sources.c drops those that a poll has not asked. */
-#include "topology/search.h"
+#include "discovery/search.h"
 
 #include "os/sock_scope.h"
 

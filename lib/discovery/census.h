@@ -4,7 +4,7 @@
 #ifndef RLI_CENSUS_H
 #define RLI_CENSUS_H
 
-#include "topology/source.h"
+#include "discovery/source.h"
 
 struct rli_census {
     uint32_t ids;      /* So many different Sentinels have answered. */

@@ -3,8 +3,8 @@
 #ifndef RLI_PLACEHOLDER_H
 #define RLI_PLACEHOLDER_H
 
-#include "topology/shard.h"
-#include "topology/sources.h"
+#include "discovery/shard.h"
+#include "discovery/sources.h"
 
 /* Covers the shards that this client is not using, each at most once per poll. */
 void rli_placeholders_spread(struct rli_sources *sources, struct rli_shard *const *shards, uint32_t count, rli_instant now);

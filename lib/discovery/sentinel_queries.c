@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* sentinel_queries.c - sends the queries of sentinel_queries.h only where they are needed, so that a URL without ?sentinels= still
  * works for a user who may call nothing but SENTINEL MASTER. */
-#include "topology/sentinel_queries.h"
+#include "discovery/sentinel_queries.h"
 
 #include "proto/answer.h"
 
@@ -27,11 +27,11 @@ static void choose_parser(struct rli_sentinel_queries *queries, struct rli_node 
 {
     bool lists = queries->requests[RLI_QUERY_SENTINELS].state != RLI_REQUEST_IDLE;
 
-    node->parser = queries->poll_parser;
+    node->parser = &queries->poll_parser->base;
     if (!lists && queries->requests[RLI_QUERY_ADDRESS].state == RLI_REQUEST_IDLE)
         return;
-    node->parser = &queries->parser;
-    rli_map_parser_begin(node->parser, lists ? RLI_SENTINEL_SENTINELS : RLI_SENTINEL_ADDRESS, queries->poll_parser->source,
+    node->parser = &queries->parser.base;
+    rli_map_parser_begin(&queries->parser, lists ? RLI_SENTINEL_SENTINELS : RLI_SENTINEL_ADDRESS, queries->poll_parser->source,
                          &queries->promoted);
     if (lists) {
         queries->others.count = 0;

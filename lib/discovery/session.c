@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* session.c - runs single commands on a node whose handshake is only AUTH, and keeps their replies. */
-#include "topology/admin.h"
+#include "discovery/admin.h"
 
 #include "os/sock_scope.h"
 
@@ -27,13 +27,13 @@ static void add_text(struct rli_session *session, const char *text, size_t lengt
 }
 
 /* A text is cut at a NUL, so that the later ones keep their indexes. */
-static void collect(struct rli_map_parser *collector, const struct rli_element *element)
+static void collect(struct rli_parser *collector, const struct rli_element *element)
 {
     struct rli_session *session = (struct rli_session *)collector;
 
     if (element->type == RLI_ELEMENT_TEXT)
         add_text(session, element->text, strnlen(element->text, (size_t)element->number));
-    else if (element->type != RLI_ELEMENT_ARRAY)
+    else if (element->type == RLI_ELEMENT_INTEGER || element->type == RLI_ELEMENT_NULL)
         add_text(session, "", 0);
 }
 
@@ -66,7 +66,8 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
     } else if (!session->count && (reply->type == RLI_BULK || reply->type == RLI_STATUS)) { /* Short replies bypass the parser. */
         add_text(session, reply->text, strlen(reply->text));
     }
-    if (session->node->parser != &session->collector && rli_map_parser_end(session->node->parser, reply) != RLI_MAP_OK)
+    if (session->node->parser != &session->collector &&
+        rli_map_parser_end((struct rli_map_parser *)session->node->parser, reply) != RLI_MAP_OK)
         session->type = RLI_ERROR;
 }
 
@@ -126,7 +127,7 @@ void rli_session_send(struct rli_session *session, const struct rli_command *com
     session->command = command;
     session->size = session->count = 0;
     session->request = (struct rli_request){.owner = session, .route = node, .deadline = RLI_NEVER};
-    node->parser = parser ? parser : &session->collector;
+    node->parser = parser ? &parser->base : &session->collector;
     if (!rli_node_send(node, &session->request, NULL, 0, now))
         rli_failure_note(&session->failure, RL_NODE_UNREACHABLE, ENOMEM, NULL, 0);
 }

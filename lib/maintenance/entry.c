@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* maintenance.c - checks the tool's settings, and lends maintenance/ the client's driver. */
-#include "api/maintenance.h"
+/* entry.c - checks the tool's settings, and lends maintenance/ the client's driver. */
+#include "maintenance/entry.h"
 
 #include "api/blocking.h"
 

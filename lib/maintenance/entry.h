@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* maintenance.h - the entry to maintenance/ for the command line tool of the same version.
+/* entry.h - the entry to maintenance/ for the command line tool of the same version.
  *
  * This is no public API: the proofs hold only together with the tool's handling of the state file. */
-#ifndef RLI_API_MAINTENANCE_H
-#define RLI_API_MAINTENANCE_H
+#ifndef RLI_MAINTENANCE_ENTRY_H
+#define RLI_MAINTENANCE_ENTRY_H
 
 #include "maintenance/maintenance.h"
 

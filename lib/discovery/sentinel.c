@@ -2,8 +2,8 @@
 /* sentinel.c - the topology of a redis+sentinel:// URL: one primary, named by the majority of its
  * Sentinels. Its canary includes their epoch, because they can return to a primary that never noticed
  * that it was replaced (T5). */
-#include "topology/discovery.h"
-#include "topology/search.h"
+#include "discovery/discovery.h"
+#include "discovery/search.h"
 
 static void build_poll(const struct rli_url *url, struct rli_command *ret)
 {

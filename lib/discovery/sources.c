@@ -3,12 +3,12 @@
  *
  * An answer counts only for the poll during which its request was written, so every answer in a
  * majority is younger than that poll's start. T2 and T3 rest on this. */
-#include "topology/sources.h"
+#include "discovery/sources.h"
 
+#include "discovery/census.h"
 #include "env/log.h"
 #include "os/sock_scope.h"
 #include "proto/answer.h"
-#include "topology/census.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -72,7 +72,7 @@ static struct rli_source *add(struct rli_sources *sources, struct rli_endpoint e
     }
     source->node->sink = &source_sink;
     source->node->owner = sources;
-    source->node->parser = &source->parser;
+    source->node->parser = &source->parser.base;
     while (*link)
         link = &(*link)->next;
     *link = source;

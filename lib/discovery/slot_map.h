@@ -4,11 +4,13 @@
 #ifndef RLI_SLOT_MAP_H
 #define RLI_SLOT_MAP_H
 
+#include "proto/hash_slot.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-enum { RLI_SLOTS = 16384, RLI_MAX_PRIMARIES = 256, RLI_NODE_ID = 40, RLI_MAX_HOST = 255 };
+enum { RLI_MAX_PRIMARIES = 256, RLI_MAX_HOST = 255 };
 
 struct rli_primary {
     uint64_t epoch;              /* Sentinel's config-epoch; 0 in a cluster */

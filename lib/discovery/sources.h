@@ -4,7 +4,7 @@
 #ifndef RLI_SOURCES_H
 #define RLI_SOURCES_H
 
-#include "topology/source.h"
+#include "discovery/source.h"
 #include "topology/topology.h"
 
 struct rli_sources;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* census.c - counts discovered Sentinels. tests/model/replacement.pml shows what each rule of the vote is needed for. */
-#include "topology/census.h"
+#include "discovery/census.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #ifndef RLI_ADMIN_H
 #define RLI_ADMIN_H
 
-#include "proto/map_parser.h"
+#include "discovery/map_parser.h"
 #include "topology/topology.h"
 
 enum { RLI_MAX_OWN_KEY = RL_MAX_PREFIX + 64 }; /* The key of a canary or a marker fits. */
@@ -13,7 +13,7 @@ enum { RLI_MAX_OWN_KEY = RL_MAX_PREFIX + 64 }; /* The key of a canary or a marke
 /* A session is one connection that carries one command at a time. It logs in as the voter's URL says. It never reconnects, so all
  * its replies come from one run of one server. */
 struct rli_session {
-    struct rli_map_parser collector; /* This is the first member. */
+    struct rli_parser collector; /* This is the first member. */
     struct rli_node *node;
     struct rli_request request;
     const struct rli_command *command;

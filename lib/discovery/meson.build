@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: MIT
+redlatch_sources += files(
+  'admin.c',
+  'census.c',
+  'cluster.c',
+  'discovery.c',
+  'map_parser.c',
+  'placeholder.c',
+  'search.c',
+  'sentinel.c',
+  'sentinel_queries.c',
+  'session.c',
+  'slot_map.c',
+  'sources.c',
+)
