@@ -362,7 +362,7 @@ static void leader_through_a_move(bool cluster)
     check_leader(cluster, true);
 }
 
-/* T7: a release that the old primary never received goes to the new one. */
+/* T7: a release that the old primary never received goes to the new one, without a further call (S6.7). */
 static void check_pending_release(bool cluster, bool by_move)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = !by_move, .routed = true});
@@ -373,8 +373,8 @@ static void check_pending_release(bool cluster, bool by_move)
     ts_cut(d, TS_FAR_CLIENTS, ts_host(d, first_primary(d)));
     ts_equal(rl_release(lock), RL_E_NO_QUORUM);
     ts_server *next = change_primary(d, by_move);
-    assert_true(ts_exists(next, "rl:{b}x"));
-    WAIT_UNTIL(rl_inspect(client, "{b}x", 4, NULL) == RL_OK && !ts_exists(next, "rl:{b}x"));
+    WAIT_UNTIL(!ts_exists(next, "rl:{b}x"));
+    assert_true(ts_calls(next, "del") > 0); /* It had the key. */
     rl_client_free(client);
 }
 
