@@ -36,9 +36,14 @@ static const struct rli_primary *poll_for(struct rli_maintenance *m, const char 
     rli_instant since = rli_now(), until = rli_add(since, 2 * m->voter->servers->env->terms.node_timeout);
     struct rli_failure failure;
 
-    rli_voter_refresh(m->voter, true, since);
-    while (!rli_voter_primary(m->voter, key, since) && rli_now() < until)
+    /* A poll in the middle of a failover may find no majority, so one is not enough. */
+    for (rli_instant again = since; !rli_voter_primary(m->voter, key, since) && rli_now() < until;) {
+        if (rli_now() >= again) {
+            rli_voter_refresh(m->voter, true, rli_now());
+            again = rli_add(rli_now(), 4 * poll_interval);
+        }
         rli_drive_until(m, rli_add(rli_now(), RLI_MS));
+    }
     if (rli_voter_primary(m->voter, key, since))
         return rli_voter_primary(m->voter, key, since);
     rli_voter_explain_poll(m->voter, &failure);

@@ -165,6 +165,11 @@ static void check_sentinels(struct shard *shard)
 
     shard->coordinated = false;
     shard->pause_ms = LONGEST_PAUSE_MS;
+    for (uint32_t i = 0; i < shard->m.url->host_count && !shard->sentinel.port; i++) { /* Without a leader, any will do. */
+        shard->sentinel = shard_sentinel(shard, i);
+        if (!ask(shard, RLI_TO_SENTINEL, &shard->sentinel, "SENTINEL", "MASTER", shard->m.url->service))
+            shard->sentinel.port = 0;
+    }
     if (shard->sentinel.port) { /* No service has an empty name. */
         probe(shard, RLI_TO_SENTINEL, &shard->sentinel, "SENTINEL", "FAILOVER", "");
         shard->coordinated = !ask(shard, RLI_TO_SENTINEL, &shard->sentinel, "SENTINEL", "FAILOVER", "", "COORDINATED") &&

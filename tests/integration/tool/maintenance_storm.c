@@ -173,6 +173,8 @@ static bool hand_over(void)
     output_with("handover", "--from", from);
     ts_check(output_end == 0 || output_end == 1 || output_end == 69, "status %d: %s", output_end, output);
     bool skipped = output_end == 0;
+    if (!skipped)
+        fputs(output, stdout);
     primary = skipped ? ts_await_new_primary(d, old, SLOT) : ts_primary_at(d, SLOT);
     ts_check(output_end != 69 || primary == old, "it has failed over after all: %s", output);
     demote(old);

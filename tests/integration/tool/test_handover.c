@@ -240,6 +240,29 @@ static void plain_failover(void **state)
     expect_skipped();
 }
 
+static bool has_denied_a_poll(void *source)
+{
+    return strstr(ts_command(source, "ACL LOG"), "sentinel");
+}
+
+static void a_poll_without_a_majority_is_repeated(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    begin();
+    ts_command(primary, "CLIENT PAUSE 30000 WRITE");
+    ts_await_replicas(d, primary);
+    for (int i = 0; i < 2; i++)
+        ts_command(ts_sentinel_at(d, i), "ACL SETUSER default -sentinel");
+    open_gate();
+    for (int i = 0; i < 2; i++)
+        ts_check(ts_eventually(SOON, has_denied_a_poll, ts_sentinel_at(d, i)), "there is no poll");
+    for (int i = 0; i < 2; i++)
+        ts_command(ts_sentinel_at(d, i), "ACL SETUSER default +sentinel");
+    promote(replica, 1);
+    expect_skipped();
+}
+
 static void a_clock_slightly_ahead_is_waited_out(void **state)
 {
     (void)state;
@@ -842,13 +865,11 @@ static struct tool start_recipe(const char *text, const ts_server *own)
     return start_program("sh", "-c", script);
 }
 
-/* The replica has just been upgraded, and is still reconnecting. */
 static void upgrade_by_recipe(const char *text)
 {
     struct witnesses witnesses;
 
     start_witnesses(&witnesses);
-    ts_command(replica, "CLIENT KILL TYPE master");
     struct tool tool = start_recipe(text, primary);
     int64_t pause = lock_throughout(&tool);
     ts_equal(end_of(&tool), 0);
@@ -914,6 +935,27 @@ static void the_only_replica_is_down(void **state)
     own_handover("--from", address_of(replica));
     expect_output(0, "nothing to do");
     expect_no_change();
+}
+
+static bool has_been_surveyed_twice(void *member)
+{
+    return calls_of(member, "time") >= 10; /* A survey reads the clock five times. */
+}
+
+static void a_reconnecting_replica_is_awaited(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .password = "data");
+    ts_server_kill(ts_sentinel_at(d, 0)); /* The others are enough. */
+    ts_command(replica, "CONFIG SET masterauth wrong");
+    ts_command(replica, "CLIENT KILL TYPE master");
+    ts_command(replica, "CONFIG RESETSTAT");
+    handover = start("handover", "--node-timeout", "5s");
+    ts_check(ts_eventually(SOON, has_been_surveyed_twice, replica), "the tool does not wait");
+    ts_command(replica, "CONFIG SET masterauth data");
+    await_text(&handover, "was skipped");
+    ts_equal(end_of(&handover), 0);
+    expect_no_grace_period();
 }
 
 static void a_cluster_needs_its_replicas_and_an_address(void **state)
@@ -989,6 +1031,11 @@ static void check_names_every_obstacle(void **state)
     ts_check(!has_marker(primary), "a marker was written");
     own_handover("sh", "-c", "echo has run; exit 1");
     ts_check(strstr(output, "'multi'") && strstr(output, "'multi'") < strstr(output, "has run"), "%s", output);
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_command(ts_sentinel_at(d, i), "ACL SETUSER maintenance -sentinel|replicas");
+    own_handover("--check");
+    expect_output(77, "'sentinel|replicas'");
+    check_output("'sentinel|failover'");
     setenv("REDLATCH_URLS", d->url, 1); // NOLINT(concurrency-mt-unsafe)
     expect_no_change();
 }
@@ -1083,6 +1130,18 @@ static void a_pause_outlasts_another_failover(void **state)
     await_text(&handover, "stays paused");
     ts_equal(end_of(&handover), 1);
     ts_equal(calls_of(primary, "client|unpause"), 0);
+}
+
+static void no_pause_with_impatient_sentinels(void **state)
+{
+    (void)state;
+    if (!deploy_for_a_pause())
+        return;
+    ts_command(ts_sentinel_at(d, 2), "SENTINEL SET " TS_SERVICE " down-after-milliseconds 4999");
+    own_handover("--");
+    expect_output(78, "down-after-milliseconds 4999");
+    ts_check(!was_paused(primary) && !has_marker(primary), "something was changed");
+    expect_no_change();
 }
 
 static void a_pause_outlasts_the_failover(void **state)
@@ -1275,6 +1334,7 @@ int main(void)
         ts_test(nested_handovers_serve_two_prefixes),
         ts_test(recipe_for_sentinel),
         ts_test(the_only_replica_is_down),
+        ts_test(a_reconnecting_replica_is_awaited),
         ts_test(a_cluster_needs_its_replicas_and_an_address),
         ts_test(a_cluster_promotes_the_replica_that_may_fail_over),
         ts_test(check_names_every_obstacle),
@@ -1284,6 +1344,8 @@ int main(void)
         ts_test(a_pause_is_lifted_if_the_failover_is_refused),
         ts_test(a_pause_outlasts_another_failover),
         ts_test(a_pause_outlasts_the_failover),
+        ts_test(no_pause_with_impatient_sentinels),
+        ts_test(a_poll_without_a_majority_is_repeated),
         ts_test(recipe_for_a_cluster),
         ts_test(recipe_for_kubernetes),
         ts_test(over_tls),
