@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_restarts.c - rules R1 to R8 of docs/protocol.md, and the verdict during an outage, in virtual time. */
 #include "../servers.h"
+#include "election/view.h"
 
 enum { TTL = 1000, LONG_TTL = 20000, SOON = 100 };
 

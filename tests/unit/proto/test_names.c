@@ -89,8 +89,9 @@ static void the_worst_answer_counts(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct rli_reply reply = {.type = RLI_ARRAY, .elements = 3, .ints = 3, .values = cases[i].values};
-        assert_int_equal(rli_multi.decode(cases[i].kind, &reply, "\3").outcome, cases[i].outcome);
-        assert_int_equal(rli_multi.decode(cases[i].kind, &reply, "\4").outcome, RL_NODE_ERROR); /* it is about others */
+        assert_int_equal(rli_type_of(RLI_MULTI)->decode(cases[i].kind, &reply, "\3").outcome, cases[i].outcome);
+        assert_int_equal(rli_type_of(RLI_MULTI)->decode(cases[i].kind, &reply, "\4").outcome,
+                         RL_NODE_ERROR); /* it is about others */
     }
 }
 
