@@ -337,8 +337,8 @@ static void test_clocks(void **state)
     (void)state;
     int64_t boot = ts_now_ms(), mono = ts_mono_ms();
     ts_sleep_ms(20);
-    ts_between(ts_now_ms() - boot, 19, 2000 + ts_held_up_ms());
-    ts_between(ts_mono_ms() - mono, 19, 2000 + ts_held_up_ms());
+    ts_took(ts_now_ms() - boot, 19, 2000 + ts_held_up_ms());
+    ts_took(ts_mono_ms() - mono, 19, 2000 + ts_held_up_ms());
     int calls = 0;
     assert_true(ts_eventually(1000, third_time, &calls));
     calls = 10;
@@ -775,15 +775,15 @@ static void test_proxy_delays(void **state)
     ts_proxy *proxy = open_proxy();
     ts_proxy_delay_next(proxy, TS_UP, 60);
     ts_conn *late = open_conn(ts_proxy_port(proxy)), *prompt = open_conn(ts_proxy_port(proxy));
-    ts_between(ping_ms(prompt), 0, 40 + ts_held_up_ms());
-    ts_between(ping_ms(late), 60, 1000 + ts_held_up_ms());
+    ts_took(ping_ms(prompt), 0, 40 + ts_held_up_ms());
+    ts_took(ping_ms(late), 60, 1000 + ts_held_up_ms());
     ts_conn_close(late);
     ts_proxy_delay(proxy, TS_UP, 40);
-    ts_between(ping_ms(prompt), 40, 1000 + ts_held_up_ms());
+    ts_took(ping_ms(prompt), 40, 1000 + ts_held_up_ms());
     ts_proxy_delay(proxy, TS_DOWN, 40);
-    ts_between(ping_ms(prompt), 80, 1000 + ts_held_up_ms());
+    ts_took(ping_ms(prompt), 80, 1000 + ts_held_up_ms());
     ts_proxy_delay(proxy, TS_BOTH, 0);
-    ts_between(ping_ms(prompt), 0, 40 + ts_held_up_ms());
+    ts_took(ping_ms(prompt), 0, 40 + ts_held_up_ms());
 
     /* Delayed bytes outlive their client (A5). */
     ts_proxy_delay(proxy, TS_UP, 80);
@@ -796,11 +796,11 @@ static void test_proxy_delays(void **state)
     ts_proxy_clear(proxy);
     ts_conn *conn = open_conn(ts_proxy_port(proxy));
     ts_proxy_fault(proxy, "PING", 0, TS_DELAY_REPLY, 50);
-    ts_between(ping_ms(conn), 50, 1000 + ts_held_up_ms());
-    ts_between(ping_ms(conn), 0, 40 + ts_held_up_ms());
+    ts_took(ping_ms(conn), 50, 1000 + ts_held_up_ms());
+    ts_took(ping_ms(conn), 0, 40 + ts_held_up_ms());
     ts_proxy_fault(proxy, "PING", 1, TS_DELAY_REQUEST, 50);
-    ts_between(ping_ms(conn), 0, 40 + ts_held_up_ms());
-    ts_between(ping_ms(conn), 50, 1000 + ts_held_up_ms());
+    ts_took(ping_ms(conn), 0, 40 + ts_held_up_ms());
+    ts_took(ping_ms(conn), 50, 1000 + ts_held_up_ms());
     ts_conn_close(conn);
 }
 
@@ -819,7 +819,7 @@ static void test_proxy_trickles(void **state)
         ts_check(n > 0, "%d", n);
         got += n;
     }
-    ts_between(ts_mono_ms() - start, 55, 2000 + ts_held_up_ms());
+    ts_took(ts_mono_ms() - start, 55, 2000 + ts_held_up_ms());
     ts_between(pieces, 4, 7);
     ts_proxy_trickle(proxy, TS_BOTH, 0);
     ts_conn_close(conn);

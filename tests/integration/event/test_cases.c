@@ -27,7 +27,7 @@ static void with_a_stopped_node(bool warm)
     ts_equal(extend(&loop, lock, LONG), RL_OK); /* E3 */
     ts_check(ts_holds(P1, key, rl_lock_token(lock)) && ts_holds(P2, key, rl_lock_token(lock)), "the others lost it");
     ts_equal(release(&loop, lock), RL_OK);
-    ts_between(ts_mono_ms() - start, 0, SOON - 1 + ts_held_up_ms());
+    ts_took(ts_mono_ms() - start, 0, SOON - 1 + ts_held_up_ms());
     ts_server_resume(P3);
     if (warm)
         AWAIT(&loop, ts_calls(P3, "set") == 1 && ts_calls(P3, "evalsha") >= 2);
@@ -264,7 +264,7 @@ static void a_slow_resolver_stalls_nobody(void **state)
         longest = longest > ts_mono_ms() - last ? longest : ts_mono_ms() - last;
     }
     ts_equal(call.status, RL_OK);
-    ts_between(ts_mono_ms() - start, 0, SOON / 2 + ts_held_up_ms());
+    ts_took(ts_mono_ms() - start, 0, SOON / 2 + ts_held_up_ms());
     ts_between(longest, 0, SOON / 4); /* it is answered after 5 s */
     AWAIT(&loop, stall.asked == 1);
     ts_equal(stall.answered, 0);
@@ -283,7 +283,7 @@ static void a_slow_resolver_stalls_nobody(void **state)
     AWAIT(&loop, stall.asked == 1);
     start = ts_mono_ms();
     loop_end(&loop);
-    ts_between(ts_mono_ms() - start, 0, SOON / 2 + ts_held_up_ms());
+    ts_took(ts_mono_ms() - start, 0, SOON / 2 + ts_held_up_ms());
     stall_end();
     ts_check(ts_eventually(SOON, servers_empty, NULL), "keys are left");
     ts_check(ts_eventually(SOON, look_up_has_ended, NULL), "the look-up did not end"); /* the loop is gone */
@@ -424,7 +424,7 @@ static void stopped_at_the_release(void **state)
     ts_server_pause(P2);
     int64_t start = ts_mono_ms();
     ts_equal(release(&loop, lock), RL_OK);
-    ts_between(ts_mono_ms() - start, 0, SOON - 1 + ts_held_up_ms());
+    ts_took(ts_mono_ms() - start, 0, SOON - 1 + ts_held_up_ms());
     ts_server_resume(P2);
     await_empty(&loop);
     loop_end(&loop);
@@ -442,7 +442,7 @@ static void a_stopped_node_whose_client_is_gone(void **state)
     ts_equal(acquire(&loop, "job", LONG, 0).status, RL_E_NO_QUORUM);
     int64_t start = ts_mono_ms();
     loop_end(&loop);
-    ts_between(ts_mono_ms() - start, 0, slack());
+    ts_took(ts_mono_ms() - start, 0, slack());
     ts_server_resume(P1);
     await_calls(P1, "evalsha", 1);
     ts_equal(ts_calls(P1, "set"), 1);

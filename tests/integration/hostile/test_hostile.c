@@ -177,8 +177,8 @@ static void end_client(struct trial *t)
     rl_lock_free(t->lock);
     rl_client_free(t->client);
     t->took = ts_mono_ms() - began;
-    ts_check(t->took <= CLEANUP + LULL * ts_slowness() + ts_held_up_ms(), "%s: rl_client_free took %lld ms", t->what,
-             (long long)t->took);
+    ts_in_time(t->took <= CLEANUP + LULL * ts_slowness() + ts_held_up_ms(), "%s: rl_client_free took %lld ms", t->what,
+               (long long)t->took);
     t->client = NULL;
     t->lock = NULL;
 }
@@ -540,7 +540,7 @@ static void leases_of_others(void **state)
         note(&t, began, take(t.client, "job", LONG, WAIT, t.report, &t.lock));
         check_trial(&t, -1, -1, WAIT);
         ts_check(t.status == RL_BUSY || t.status == RL_E_NO_QUORUM, "%s: %s", t.what, rl_strstatus(t.status));
-        ts_between(t.took, least_wait(WAIT), WAIT + slack());
+        ts_took(t.took, least_wait(WAIT), WAIT + slack());
         ts_between(ts_hostile_count(t.hostile, "SET"), 1, i == 0 ? WAIT : 16); /* it is worth being quick only where it ends now */
         end(&t);
     }
@@ -687,7 +687,7 @@ static void trickle_for_ever(void **state)
         acquire(&t);
         check_trial(&t, RL_E_NO_QUORUM, RL_NODE_UNREACHABLE, timeout());
         ts_equal(t.said.sys_errno, ETIMEDOUT);
-        ts_between(t.took, timeout() - 1, timeout() + slack());
+        ts_took(t.took, timeout() - 1, timeout() + slack());
         for (int64_t limit = ts_mono_ms() + SOON; ts_hostile_connections(t.hostile) < 2 && ts_mono_ms() < limit;)
             acquire(&t); /* the half-made connection was given up, too */
         ts_between(ts_hostile_connections(t.hostile), 2, 3);
@@ -721,7 +721,7 @@ static void flood_while_cleaning_up(void **state)
     int64_t began = ts_mono_ms();
     rl_client_free(t.client);
     t.client = NULL;
-    ts_between(ts_mono_ms() - began, 0, timeout() + slack());
+    ts_took(ts_mono_ms() - began, 0, timeout() + slack());
     memory_check(t.what);
     end(&t);
 }

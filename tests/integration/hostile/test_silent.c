@@ -35,7 +35,7 @@ static void end_at_once(rl_client *client)
     rl_client_free(client);
     int64_t took = ts_mono_ms() - began;
     printf("the end of the client took %lld ms\n", (long long)took);
-    ts_check(took < PATIENCE / 2 + ts_held_up_ms(), "the end of the client took %lld ms", (long long)took);
+    ts_in_time(took < PATIENCE / 2 + ts_held_up_ms(), "the end of the client took %lld ms", (long long)took);
 }
 
 struct seen {

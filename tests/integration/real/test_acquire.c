@@ -20,7 +20,7 @@ static void two_nodes_refuse(void **state)
 
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "a1", LONG, 0, report), RL_E_NO_QUORUM);
-    ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "refused connections were waited for");
+    ts_in_time(ts_mono_ms() - start < SOON + ts_held_up_ms(), "refused connections were waited for");
     for (size_t i = 1; i < 3; i++) {
         check_said(report, i, RL_NODE_UNREACHABLE, NULL);
         ts_equal(said(report, i).sys_errno, ECONNREFUSED);
@@ -45,7 +45,7 @@ static void two_nodes_are_silent(void **state)
 
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "a1", LONG, 0, report), RL_E_NO_QUORUM);
-    ts_between(ts_mono_ms() - start, 495, 500 + slack());
+    ts_took(ts_mono_ms() - start, 495, 500 + slack());
     check_said(report, 0, RL_NODE_YES, NULL);
     for (size_t i = 1; i < 3; i++) {
         check_said(report, i, RL_NODE_UNREACHABLE, NULL);
@@ -56,7 +56,7 @@ static void two_nodes_are_silent(void **state)
 
     start = ts_mono_ms();
     ts_equal(refused(client, "a1", LONG, 400, report), RL_E_NO_QUORUM);
-    ts_between(ts_mono_ms() - start, least_wait(400), 400 + 500 + slack());
+    ts_took(ts_mono_ms() - start, least_wait(400), 400 + 500 + slack());
     check_gone("rl:a1");
     rl_client_free(client);
     rl_report_free(report);
@@ -108,7 +108,7 @@ static void a_slow_resolver_stalls_nobody(void **state)
     ts_equal(take(client, "a2", LONG, 0, report, &lock), RL_OK);
     check_said(report, 2, RL_NODE_PENDING, NULL);
     ts_equal(rl_release_with(lock, 0, report), RL_OK);
-    ts_check(ts_mono_ms() - start < 1000 + ts_held_up_ms(), "the resolver was waited for");
+    ts_in_time(ts_mono_ms() - start < 1000 + ts_held_up_ms(), "the resolver was waited for");
     ts_equal(rl_client_check(client, report), RL_OK); /* this one asks all */
     check_said(report, 2, RL_NODE_UNREACHABLE, "node_timeout_ms");
     ts_equal(said(report, 2).sys_errno, ETIMEDOUT);
@@ -119,7 +119,7 @@ static void a_slow_resolver_stalls_nobody(void **state)
     ts_equal(atomic_load(&stall.asked), 1); /* one look-up in flight */
 
     rl_client_free(client);
-    ts_check(ts_mono_ms() - start < 4500 + ts_held_up_ms(), "the resolver was waited for");
+    ts_in_time(ts_mono_ms() - start < 4500 + ts_held_up_ms(), "the resolver was waited for");
     ts_equal(atomic_load(&stall.answered), 0);
     stall_end();
     ts_check(ts_eventually(SOON, threads_are, &threads), "the look-up's thread does not end");
@@ -180,7 +180,7 @@ static void take_and_release_with_p3_stopped(bool warm)
     ts_equal(said(report, 2).rtt_us, -1);
     ts_sleep_ms(15); /* A briefer lock may be released without the script (S6.6). */
     ts_equal(rl_release(lock), RL_OK);
-    ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P3 was waited for");
+    ts_in_time(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P3 was waited for");
 
     ts_server_resume(P3);
     if (warm) { /* both were written, in order */
@@ -267,7 +267,7 @@ static void a_split_vote_is_busy(void **state)
 
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "split", LONG, 0, NULL), RL_BUSY);
-    ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "the stopped node was waited for");
+    ts_in_time(ts_mono_ms() - start < SOON + ts_held_up_ms(), "the stopped node was waited for");
     ts_server_resume(p4);
     ts_check(ts_wait_absent(P3, "rl:split", SOON), "P3 still holds the key");
     ts_check(ts_wait_absent(p4, "rl:split", SOON), "P4 still holds the key");
@@ -429,7 +429,7 @@ static void too_slow_for(int64_t ttl_ms, const rl_options *options)
 
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "a7", ttl_ms, 0, report), RL_E_TOO_SLOW);
-    ts_check(ts_mono_ms() - start < 60 + slack(), "it was waited for what could not help any more");
+    ts_in_time(ts_mono_ms() - start < 60 + slack(), "it was waited for what could not help any more");
     for (int i = 0; i < 3; i++) {
         int outcome = said(report, (size_t)i).outcome; /* answers may have been there when the time was found to be up */
         ts_check(outcome == RL_NODE_YES || outcome == RL_NODE_NO_ANSWER || outcome == RL_NODE_PENDING, "outcome is %d", outcome);
@@ -474,7 +474,7 @@ static void an_attempt_ends_before_its_lease(void **state)
     ts_server_pause(P3);
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "a7", 100, 0, NULL), RL_E_TOO_SLOW);
-    ts_between(ts_mono_ms() - start, 90, 100 + slack());
+    ts_took(ts_mono_ms() - start, 90, 100 + slack());
     ts_server_resume(P2);
     ts_server_resume(P3);
     rl_client_free(client);
@@ -586,7 +586,7 @@ static void contenders_never_hold_it_together(void **state)
     ts_check(atomic_load(&contest.wrong) == 0, "a call returned %s", rl_strstatus(atomic_load(&contest.wrong)));
     ts_equal(without, 0);
     qsort(contest.first_win_ms, ROUNDS, sizeof contest.first_win_ms[0], by_value);
-    ts_between(contest.first_win_ms[ROUNDS / 2], 0, 50 * ts_slowness() + ts_held_up_ms());
+    ts_took(contest.first_win_ms[ROUNDS / 2], 0, 50 * ts_slowness() + ts_held_up_ms());
     check_gone("rl:a8");
 }
 

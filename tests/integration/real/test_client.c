@@ -541,7 +541,7 @@ static void a_check_with_a_stopped_node(void **state)
     ts_server_pause(P2);
     int64_t start = ts_mono_ms();
     ts_equal(rl_client_check(client, report), RL_OK);
-    ts_between(ts_mono_ms() - start, 195, 4 * 200 + slack());
+    ts_took(ts_mono_ms() - start, 195, 4 * 200 + slack());
     check_said(report, 1, RL_NODE_UNREACHABLE, "node_timeout_ms is 200");
     ts_equal(said(report, 1).sys_errno, ETIMEDOUT);
     ts_server_resume(P2);

@@ -129,7 +129,7 @@ static void check_cycles(const char *urls)
         ts_equal(ts_child_wait(&children[i], LONG), 0);
     for (const struct ring *ring = rings; ring < rings + RINGS; ring++) {
         ts_equal(ring->victims, 1);
-        ts_between(ring->broken_at - ring->closed_at, 1000, PROMISED_MS + ts_held_up_ms());
+        ts_took(ring->broken_at - ring->closed_at, 1000, PROMISED_MS + ts_held_up_ms());
         ts_check(count_of(ring->message, "}shared and waits for {") == ring->size, "%s", ring->message);
         if (ring->broken_at - ring->closed_at > slowest)
             slowest = ring->broken_at - ring->closed_at;

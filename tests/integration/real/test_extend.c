@@ -196,7 +196,7 @@ static void one_node_stopped(void **state)
     ts_server_pause(P3);
     int64_t began = ts_now_ms();
     ts_equal(rl_extend(lock, LONG, report), RL_OK);
-    ts_between(ts_now_ms() - began, 0, slack());
+    ts_took(ts_now_ms() - began, 0, slack());
     check_said(report, 0, RL_NODE_YES, NULL);
     check_said(report, 1, RL_NODE_YES, NULL);
     check_said(report, 2, RL_NODE_PENDING, NULL);
@@ -406,7 +406,7 @@ static void held_on_two_one_forgets(void **state)
         ts_command(P2, "DEL %s", key);
         int64_t began = ts_now_ms();
         ts_equal(rl_extend(lock, LONG, NULL), RL_LOST);
-        ts_between(ts_now_ms() - began, 0, slack());
+        ts_took(ts_now_ms() - began, 0, slack());
         check_lost(lock);
         assert_false(ts_exists(P2, key)); /* no top-up without a quorum */
         check_token(P1, rl_lock_token(lock));
@@ -494,7 +494,7 @@ static void two_nodes_delayed(void **state)
     ts_proxy_delay(net.at[2], TS_UP, 5000);
     int64_t began = ts_now_ms();
     ts_equal(rl_extend(lock, 2 * LONG, report), RL_E_NO_QUORUM);
-    ts_between(ts_now_ms() - began, brief() - 1, brief() + slack());
+    ts_took(ts_now_ms() - began, brief() - 1, brief() + slack());
     check_said(report, 0, RL_NODE_YES, NULL);
     check_said(report, 1, RL_NODE_NO_ANSWER, NULL);
     check_said(report, 2, RL_NODE_NO_ANSWER, NULL);

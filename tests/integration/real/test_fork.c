@@ -160,7 +160,7 @@ static int child_uses_all(int out, void *arg)
 static void check_answers(const struct answers *a)
 {
     ts_check(a->count == 0, "line %d: %d (%s)", a->bad[0].line, a->bad[0].rc, rl_strstatus(a->bad[0].rc));
-    ts_between(a->took_ms, 0, slack());
+    ts_took(a->took_ms, 0, slack());
 }
 
 /* Forks here and now, lets the child use all that it inherits, and sees that no server has heard of it. */

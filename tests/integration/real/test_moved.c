@@ -49,7 +49,7 @@ static int64_t until_held(rl_client *client, bool waits)
     int64_t began = ts_mono_ms();
     rl_lock *lock = NULL;
     while (take(client, "needed", LONG, waits ? SOON : 0, NULL, &lock) != RL_OK) {
-        ts_check(ts_mono_ms() - began < 4 * SOON * ts_slowness() + ts_held_up_ms(), "no majority although there is one");
+        ts_in_time(ts_mono_ms() - began < 4 * SOON * ts_slowness() + ts_held_up_ms(), "no majority although there is one");
         ts_sleep_ms(5);
     }
     int64_t took = ts_mono_ms() - began;
@@ -99,8 +99,8 @@ static void one_is_back_and_another_goes(bool waits)
         rl_client_free(client);
         ts_proxy_stop(third);
     }
-    ts_check(best < (TIMEOUT + 350) * (int64_t)ts_slowness() + ts_held_up_ms(),
-             "the node that is back was tried only after %lld ms", (long long)best);
+    ts_in_time(best < (TIMEOUT + 350) * (int64_t)ts_slowness() + ts_held_up_ms(),
+               "the node that is back was tried only after %lld ms", (long long)best);
 }
 
 static void a_single_attempt_finds_who_is_back(void **state)
@@ -185,8 +185,8 @@ static void a_replica_is_left_for_the_master(void **state)
     ts_proxy_target(name, ts_server_port(P1));
     int64_t began = ts_mono_ms();
     while (take(client, "moved", LONG, 0, report, &lock) != RL_OK) {
-        ts_check(ts_mono_ms() - began < 2 * SOON * ts_slowness() + ts_held_up_ms(), "still %s \"%s\"", rl_strstatus(RL_E_NO_QUORUM),
-                 said(report, 0).text);
+        ts_in_time(ts_mono_ms() - began < 2 * SOON * ts_slowness() + ts_held_up_ms(), "still %s \"%s\"",
+                   rl_strstatus(RL_E_NO_QUORUM), said(report, 0).text);
         ts_sleep_ms(10);
     }
     printf("%d connections to the replica in a second; held %lld ms after the name had moved\n", calls,
@@ -277,7 +277,7 @@ static void the_silent_address_of_two(void **state)
     rl_client_free(client);
     close(fd);
     printf("the first time %lld ms, the second %lld ms\n", (long long)first, (long long)second);
-    ts_check(second < timeout / 4, "the second time it took %lld ms", (long long)second);
+    ts_in_time(second < timeout / 4, "the second time it took %lld ms", (long long)second);
 }
 
 /* ---- A server that stands still --------------------------------------------------------------------------------------------------------------- */
@@ -298,11 +298,11 @@ static void a_stopped_server_goes_on(const char *urls, int stopped)
             ts_server_resume(p.at[i]);
         int64_t began = ts_mono_ms();
         while (take(client, "stands", LONG, SOON, NULL, &lock) != RL_OK)
-            ts_check(ts_mono_ms() - began < 4 * SOON * ts_slowness() + ts_held_up_ms(), "never again");
+            ts_in_time(ts_mono_ms() - began < 4 * SOON * ts_slowness() + ts_held_up_ms(), "never again");
         printf("N = %d: stood still for %lld ms, held %lld ms after that\n", stopped > 1 ? 3 : 1, (long long)pause,
                (long long)(ts_mono_ms() - began));
-        ts_check(ts_mono_ms() - began < 2000 * (int64_t)ts_slowness() + ts_held_up_ms(), "held only after %lld ms",
-                 (long long)(ts_mono_ms() - began));
+        ts_in_time(ts_mono_ms() - began < 2000 * (int64_t)ts_slowness() + ts_held_up_ms(), "held only after %lld ms",
+                   (long long)(ts_mono_ms() - began));
         ts_equal(rl_release(lock), RL_OK);
         check_gone("rl:stands");
     }

@@ -130,13 +130,13 @@ static void until_the_first_success(int nodes)
     while (take(client, "path", LONG, 0, NULL, &lock) != RL_OK) {
         failures++;
         ts_sleep_ms(20);
-        ts_check(ts_mono_ms() - began < 20000 * (int64_t)ts_slowness() + ts_held_up_ms(), "never again");
+        ts_in_time(ts_mono_ms() - began < 20000 * (int64_t)ts_slowness() + ts_held_up_ms(), "never again");
     }
     int64_t took = ts_mono_ms() - began;
     printf("N = %d: held again %lld ms after the drop, %d tries before\n", nodes, (long long)took, failures);
     (void)rl_release(lock);
     rl_client_free(client);
-    ts_check(took < SOON * ts_slowness() + ts_held_up_ms(), "held again only after %lld ms", (long long)took);
+    ts_in_time(took < SOON * ts_slowness() + ts_held_up_ms(), "held again only after %lld ms", (long long)took);
 }
 
 static void one_node_is_reached_again(void **state)

@@ -353,7 +353,7 @@ static void killed_at_any_point(void **state)
         ts_equal(ts_child_wait(&child, SOON), 128 + SIGKILL);
         rl_lock *lock = NULL;
         ts_equal(rl_acquire(client, "job", LONG, SOON, &lock), RL_OK);
-        ts_between(ts_mono_ms() - killed, 0, LEASE + 50 + slack());
+        ts_took(ts_mono_ms() - killed, 0, LEASE + 50 + slack());
         ts_equal(rl_release(lock), RL_OK);
         for (int i = 0; i < 3; i++)
             ts_check(ts_wait_absent(p.at[i], "rl:job", LEASE + slack()), "a key is left on %s", ts_server_url(p.at[i]));

@@ -254,7 +254,7 @@ static void the_quorums_lease_counts(void **state)
         for (int i = 0; i < 3; i++)
             ts_set_px(p.at[i], "rl:job", i == server && !same ? "stale" : foreign, i == server ? LONG : LEASE);
         waiter_start(&w, p.urls, LONG);
-        ts_between(waiter_join(&w) - began, LEASE - 10, LEASE + slack());
+        ts_took(waiter_join(&w) - began, LEASE - 10, LEASE + slack());
     }
 }
 
@@ -332,7 +332,7 @@ static void dead_waiters_delay_nobody(void **state)
             free_at = ts_mono_ms();
             ts_equal(rl_release(lock), RL_OK);
         }
-        ts_between(waiter_join(&w) - free_at, -LEASE, 500 + ts_held_up_ms());
+        ts_took(waiter_join(&w) - free_at, -LEASE, 500 + ts_held_up_ms());
     }
     ts_conn_close(monitor);
     rl_client_free(holder);
@@ -355,7 +355,7 @@ static void nor_do_pollers_that_have_just_died(void **state)
     ts_command(P1, "EVAL %s 1 {rl:job}:queue 100", pollers); /* their last polls */
     int64_t free_at = ts_mono_ms();
     ts_equal(rl_release(lock), RL_OK);
-    ts_between(waiter_join(&w) - free_at, 0, 500 + ts_held_up_ms());
+    ts_took(waiter_join(&w) - free_at, 0, 500 + ts_held_up_ms());
     rl_client_free(holder);
 }
 

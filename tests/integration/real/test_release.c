@@ -154,7 +154,7 @@ static void lost_whatever_the_third_says(void **state)
     ts_server_pause(P3);
     int64_t start = ts_mono_ms();
     ts_equal(rl_release(lock), RL_LOST);
-    ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P3 was waited for");
+    ts_in_time(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P3 was waited for");
     ts_server_resume(P3);
     check_gone("rl:some");
     rl_client_free(client);
@@ -189,7 +189,7 @@ static void a_stopped_node_is_not_waited_for(void **state)
     ts_server_pause(P2);
     int64_t start = ts_mono_ms();
     ts_equal(rl_release_with(lock, 0, report), RL_OK);
-    ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P2 was waited for");
+    ts_in_time(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P2 was waited for");
     check_said(report, 1, RL_NODE_PENDING, NULL);
     ts_equal(rl_report_free_in_ms(report), 0);
     ts_server_resume(P2);
@@ -210,7 +210,7 @@ static void a_late_grant_counts_at_release(void **state)
     ts_server_resume(P3);
     int64_t start = ts_mono_ms();
     ts_equal(rl_release(lock), RL_OK);
-    ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P2 was waited for");
+    ts_in_time(ts_mono_ms() - start < SOON + ts_held_up_ms(), "P2 was waited for");
 
     ts_server_resume(P2);
     ts_server_pause(P3);
@@ -260,7 +260,7 @@ static void release_with_all_down(void (*put_down)(ts_server *), int64_t least_m
         put_down(p.at[i]);
     int64_t start = ts_mono_ms(), left = rl_lock_remaining_ms(lock);
     ts_equal(rl_release_with(lock, 0, report), RL_E_NO_QUORUM);
-    ts_between(ts_mono_ms() - start, least_ms, 200 + slack());
+    ts_took(ts_mono_ms() - start, least_ms, 200 + slack());
     ts_between(rl_report_free_in_ms(report), left - 200 - slack(), longest(LONG));
     rl_client_free(client);
     rl_report_free(report);
@@ -341,7 +341,7 @@ static void a_stopped_node_whose_client_is_gone(void **state)
     ts_equal(refused(client, "r6", LONG, 0, NULL), RL_E_NO_QUORUM);
     int64_t start = ts_mono_ms();
     rl_client_free(client);
-    ts_between(ts_mono_ms() - start, 0, 500 + slack());
+    ts_took(ts_mono_ms() - start, 0, 500 + slack());
     ts_server_resume(P1);
     await_calls(P1, "evalsha", 1);
     ts_equal(ts_calls(P1, "set"), 1);
@@ -465,7 +465,7 @@ static void released_without_waiting(void **state)
         ts_server_pause(p.at[i]);
     int64_t start = ts_mono_ms();
     ts_equal(rl_release_with(lock, RL_NO_WAIT, report), RL_OK);
-    ts_check(ts_mono_ms() - start < SOON + ts_held_up_ms(), "it waited");
+    ts_in_time(ts_mono_ms() - start < SOON + ts_held_up_ms(), "it waited");
     for (size_t i = 0; i < 3; i++)
         check_said(report, i, RL_NODE_PENDING, NULL);
     ts_between(rl_report_free_in_ms(report), LONG - 2 * SOON, longest(LONG));

@@ -174,8 +174,8 @@ static void expect_in_time(struct watch watch, int64_t ttl_ms, const char *what)
 {
     int64_t took = ts_now_ms() - watch.since, held_up = ts_pressure_ms() - watch.held_up;
 
-    ts_check(took <= ttl_ms + 100 * ts_slowness() + held_up, "%s: granted after %lld ms, with a ttl of %lld (held up for %lld)",
-             what, (long long)took, (long long)ttl_ms, (long long)held_up);
+    ts_in_time(took <= ttl_ms + 100 * ts_slowness() + held_up, "%s: granted after %lld ms, with a ttl of %lld (held up for %lld)",
+               what, (long long)took, (long long)ttl_ms, (long long)held_up);
 }
 
 /* with: another lock, which the contender wants together with this one; or NULL. */

@@ -74,7 +74,7 @@ static void a_short_wait_is_kept(void **state)
         hold(p.at[i], "rl:wait", 0);
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "wait", LONG, 100, NULL), RL_BUSY);
-    ts_between(ts_mono_ms() - start, least_wait(100), 100 + slack());
+    ts_took(ts_mono_ms() - start, least_wait(100), 100 + slack());
     ts_check(ts_calls(P1, "set") >= 2 || ts_held_up_ms() > 20, "%d attempts", (int)ts_calls(P1, "set"));
     rl_client_free(client);
 }
@@ -87,7 +87,7 @@ static void a_wait_outlasts_lease_and_node_timeout(void **state)
     hold(P1, "rl:wait", 0);
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "wait", 50, 400, NULL), RL_BUSY);
-    ts_between(ts_mono_ms() - start, least_wait(400), 400 + slack());
+    ts_took(ts_mono_ms() - start, least_wait(400), 400 + slack());
     rl_client_free(client);
 }
 
@@ -226,7 +226,7 @@ static void stopping_ends_all_waits(void **state)
     rl_client_stop(client);
     for (int i = 0; i < WAITERS; i++) {
         ts_equal(waiter_join(&waiters[i]), RL_CANCELED);
-        ts_between(waiters[i].ended_ms - stopped, 0, slack());
+        ts_took(waiters[i].ended_ms - stopped, 0, slack());
     }
     int64_t sets = ts_calls(P1, "set");
     ts_equal(refused(client, "other", LONG, RL_FOREVER, NULL), RL_CANCELED);
@@ -252,7 +252,7 @@ static void stopping_an_attempt_leaves_no_key(void **state)
     int64_t stopped = ts_mono_ms();
     rl_client_stop(client);
     ts_equal(waiter_join(&waiter), RL_CANCELED);
-    ts_between(waiter.ended_ms - stopped, 0, slack());
+    ts_took(waiter.ended_ms - stopped, 0, slack());
     ts_server_resume(P1);
     rl_client_free(client);
     ts_equal(ts_calls(P1, "evalsha"), ts_calls(P1, "set"));
@@ -276,7 +276,7 @@ static void canceling_ends_some_waits(void **state)
     rl_cancel_set(cancel);
     for (int i = 1; i < WAITERS; i += 2) {
         ts_equal(waiter_join(&waiters[i]), RL_CANCELED);
-        ts_between(waiters[i].ended_ms - canceled, 0, slack());
+        ts_took(waiters[i].ended_ms - canceled, 0, slack());
     }
     ts_equal(rl_acquire_with(client, &waiters[1].request, NULL, &lock), RL_CANCELED);
     ts_equal(rl_acquire_with(other, &waiters[1].request, NULL, &lock), RL_E_INVALID); /* it is of another client */

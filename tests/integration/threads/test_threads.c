@@ -431,7 +431,7 @@ static void stop_wakes_waiters(void **state)
     int64_t began = ts_mono_ms();
     rl_client_stop(team.client);
     await_level(&team.done, 20);
-    ts_between(ts_mono_ms() - began, 0, slack());
+    ts_took(ts_mono_ms() - began, 0, slack());
     team_join(&team);
     ts_equal(rl_acquire(team.client, "other", LONG, RL_FOREVER, &none), RL_CANCELED);
     rl_client_stop(team.client);
@@ -455,7 +455,7 @@ static void stop_while_a_node_is_silent(void **state)
     int64_t began = ts_mono_ms();
     rl_client_stop(team.client);
     await_level(&team.done, 20);
-    ts_between(ts_mono_ms() - began, 0, slack());
+    ts_took(ts_mono_ms() - began, 0, slack());
     team_join(&team);
     rl_client_free(team.client);
     check_empty(P1);
@@ -511,7 +511,7 @@ static void earlier_deadline_under_the_driver(void **state)
     ts_proxy_drop(proxy, TS_DOWN, true);
     int64_t began = ts_mono_ms();
     ts_equal(refused(team.client, "other", LONG, 0, NULL), RL_E_NO_QUORUM);
-    ts_between(ts_mono_ms() - began, TIMEOUT - 1, TIMEOUT + slack());
+    ts_took(ts_mono_ms() - began, TIMEOUT - 1, TIMEOUT + slack());
     rl_client_stop(team.client);
     team_join(&team);
     rl_client_free(team.client);
@@ -535,7 +535,7 @@ static void new_connection_under_the_driver(void **state)
     ts_sleep_ms(300); /* their back-off is over: it is not the same for both */
     int64_t began = ts_mono_ms();
     rl_lock *lock = taken(team.client, "other", LONG);
-    ts_between(ts_mono_ms() - began, 0, slack());
+    ts_took(ts_mono_ms() - began, 0, slack());
     ts_equal(rl_release(lock), RL_OK);
     rl_client_stop(team.client);
     team_join(&team);

@@ -131,7 +131,7 @@ static void a_bit_is_turned(void **state)
     check_said(report, 0, RL_NODE_ERROR, "bad record mac");
     rl_lock *lock = NULL;
     ts_equal(take(client, "one", LONG, SOON, NULL, &lock), RL_OK); /* it was set, and is taken back */
-    ts_between(ts_now_ms() - begun, 0, SOON / 2 + slack()); /* the old connection ends when the server has read it to its end */
+    ts_took(ts_now_ms() - begun, 0, SOON / 2 + slack()); /* the old connection ends when the server has read it to its end */
     ts_equal(rl_release(lock), RL_OK);
     ts_equal(path.connections, 2);
     rl_report_free(report);
@@ -155,7 +155,7 @@ static void a_handshake_stalls(void **state)
     int64_t begun = ts_now_ms(), worked = worked_ms();
     ts_equal(refused(client, "one", LONG, 0, report), RL_E_NO_QUORUM);
     ts_between(worked_ms() - worked, 0, 250 * (int64_t)ts_slowness());
-    ts_between(ts_now_ms() - begun, 500, SOON + slack());
+    ts_took(ts_now_ms() - begun, 500, SOON + slack());
     ts_equal(said(report, 0).outcome, RL_NODE_UNREACHABLE);
     rl_report_free(report);
     path_stop(&path, client);

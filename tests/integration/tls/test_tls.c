@@ -492,7 +492,7 @@ static void a_server_without_tls(void **state)
                  {resets, ""}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         ts_hostile *hostile = ts_hostile_start(cases[i].script);
-        ts_between(fail_in_time(ts_hostile_port(hostile), "rediss", cases[i].text), i ? 0 : 200, 400 + slack());
+        ts_took(fail_in_time(ts_hostile_port(hostile), "rediss", cases[i].text), i ? 0 : 200, 400 + slack());
         ts_hostile_stop(hostile);
     }
     fail_in_time(ts_server_port(good.server), "rediss", "is this a TLS port"); /* redis waits for the end of a line */
@@ -504,7 +504,7 @@ static void stopped_in_the_handshake(void **state)
 {
     (void)state;
     ts_server_pause(good.server);
-    ts_between(fail_in_time(good.port, "rediss", "is this a TLS port"), 200, 400 + slack());
+    ts_took(fail_in_time(good.port, "rediss", "is this a TLS port"), 200, 400 + slack());
     ts_server_resume(good.server);
     takes_a_lock(state);
 }

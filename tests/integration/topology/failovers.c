@@ -161,7 +161,7 @@ static void judge(const struct pair *pair, const struct scenario *scenario)
     ts_check(overlaps == 0, "%s %d names had two holders", pair->prefix, overlaps);
     ts_check(fallen == 0, "%s %d fencing tokens fell", pair->prefix, fallen);
     ts_check(held > EARLY || pair->kind == FAR, "the holder took no lock during the fault");
-    ts_between(pause_ms, 0, (scenario->no_failover ? 0 : scenario->ttl_ms * 101 / 100) + 1500 + 4 * (int64_t)ROUND_MS + slack());
+    ts_took(pause_ms, 0, (scenario->no_failover ? 0 : scenario->ttl_ms * 101 / 100) + 1500 + 4 * (int64_t)ROUND_MS + slack());
 }
 
 static void run_scenario(bool cluster, struct scenario scenario)

@@ -332,7 +332,7 @@ static void first_host_is_silent_or_dead(bool cluster)
         }
         int64_t start = ts_mono_ms();
         ts_equal(first_attempt(round % 2 != 0, d->url, name, LONG), RL_OK);
-        ts_between(ts_mono_ms() - start, 0, 1000 + slack());
+        ts_took(ts_mono_ms() - start, 0, 1000 + slack());
     }
 }
 
@@ -401,7 +401,7 @@ static void no_majority_of_sources(bool cluster)
 
     int64_t start = ts_mono_ms();
     ts_equal(refused(client, "{b}x", LONG, 0, report), RL_E_NO_QUORUM);
-    ts_between(ts_mono_ms() - start, 0, NODE_TIMEOUT_MS + slack());
+    ts_took(ts_mono_ms() - start, 0, NODE_TIMEOUT_MS + slack());
     ts_check(strstr(said(report, 0).text, "1 of 3") != NULL, "the report says: %s", said(report, 0).text);
     ts_equal(rl_extend(lock, LONG, NULL), RL_E_NO_QUORUM);
     ts_equal(first_attempt(true, d->url, "{b}y", NODE_TIMEOUT_MS), RL_E_NO_QUORUM);
@@ -424,7 +424,7 @@ static void replica_and_one_source_fail(bool cluster)
     for (int64_t end = ts_mono_ms() + 3000; ts_mono_ms() < end; ts_sleep_ms(50)) {
         int64_t start = ts_mono_ms();
         ts_equal(rl_release(taken(client, "{b}x", LONG)), RL_OK);
-        ts_between(ts_mono_ms() - start, 0, slack());
+        ts_took(ts_mono_ms() - start, 0, slack());
     }
     rl_client_free(client);
 }
