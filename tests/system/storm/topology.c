@@ -147,7 +147,7 @@ static void replace_sentinel(struct topology_storm *storm)
 {
     ts_deployment *d = storm->d;
     int victim = draw(storm, 3), kind = draw(storm, REPLACEMENT_KINDS);
-    ts_server *primary = ts_primary_at(d, 0), *stale = ts_sentinel_at(d, (victim + 1) % 3), *added = ts_sentinel_at(d, victim);
+    ts_server *primary = ts_primary_at(d, 0), *stale = ts_sentinel_at(d, (victim + 1) % 3), *old = ts_sentinel_at(d, victim);
     ts_hosts side = 0;
     if (draw(storm, 3) != 0) {
         ts_hosts next_member = ts_host(d, d->members[d->count - 1].server) << 1;
@@ -158,16 +158,16 @@ static void replace_sentinel(struct topology_storm *storm)
         storm->done[PARTITIONS]++;
     }
     if (kind == RECREATED) {
-        ts_server_kill(added);
+        ts_server_kill(old);
         if (side != 0) { /* It changes sides. No link between the sides opens meanwhile. */
-            ts_hosts host = ts_host(d, added);
+            ts_hosts host = ts_host(d, old);
             ts_cut(d, host, ~(side | host));
             ts_router_unblock(d->router, host, side);
             ts_router_unblock(d->router, side, host);
         }
         ts_recreate_sentinel(d, victim, primary, "");
     } else {
-        added = ts_replace_sentinel(d, victim, primary);
+        ts_replace_sentinel(d, victim, primary);
     }
     if (kind == NEW_AND_RESET) {
         ts_command(stale, "SENTINEL RESET " TS_SERVICE);
