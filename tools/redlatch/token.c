@@ -14,14 +14,32 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { MOST_BYTES = 256, MOST_INPUT = 4096, DIGITS = 32, MOST_PERMIT_DIGITS = 4 };
 
 /* ---- The token --------------------------------------------------------------------------------------------------------------------- */
 
-/* To a new file that takes the place of an old one, for its owner only; or to stdout. */
-static bool write_token(const struct options *options, const rl_lock *lock)
+/* A device, a pipe and a link such as /dev/stdout must not be replaced by a new file. */
+static bool is_written_in_place(const char *file)
+{
+    struct stat target, own;
+
+    if (stat(file, &target) != 0)
+        return false;
+    if (!S_ISREG(target.st_mode))
+        return true;
+    if (lstat(file, &own) != 0 || !S_ISLNK(own.st_mode))
+        return false;
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        if (fstat(fd, &own) == 0 && own.st_dev == target.st_dev && own.st_ino == target.st_ino)
+            return true;
+    return false;
+}
+
+/* To `out`; or if that is -1, to a new file that takes the place of an old one, for its owner only. */
+static bool write_token(const struct options *options, int out, const rl_lock *lock)
 {
     char text[MOST_BYTES], path[4096];
     const char *file = options->token_file;
@@ -29,8 +47,8 @@ static bool write_token(const struct options *options, const rl_lock *lock)
 
     if (rl_lock_fence(lock))
         length += snprintf(text + length, sizeof text - (size_t)length, "%lld\n", (long long)rl_lock_fence(lock));
-    if (!file)
-        return write(STDOUT_FILENO, text, (size_t)length) == length;
+    if (out >= 0)
+        return write(out, text, (size_t)length) == length;
     if ((size_t)snprintf(path, sizeof path, "%s.XXXXXX", file) >= sizeof path)
         return errno = ENAMETOOLONG, false;
     int fd = mkostemp(path, O_CLOEXEC);
@@ -168,7 +186,7 @@ static void fill(rl_request *request, const struct options *options)
 }
 
 /* Returns the exit status. The lock stays when its handle is freed. */
-static int take(const struct options *options, rl_client *client)
+static int take(const struct options *options, rl_client *client, int out)
 {
     char label[RL_MAX_LABEL + 1];
     struct refusal refusal = {0};
@@ -183,7 +201,7 @@ static int take(const struct options *options, rl_client *client)
     request.permits = (uint32_t)options->permits;
     if (!take_lock(options, client, &request, &lock, &refusal))
         return refusal.code;
-    if (!cancel_signal() && write_token(options, lock)) {
+    if (!cancel_signal() && write_token(options, out, lock)) {
         rl_lock_free(lock);
         return 0;
     }
@@ -199,11 +217,16 @@ int lock_command(struct options *options)
 
     if (!has_one_name(options, "lock") || !has_ttl(options, "lock"))
         return EXIT_USAGE;
+    /* Opened before the lock is taken, since a FIFO waits for its reader. With O_CREAT, fs.protected_fifos refuses a stranger's. */
+    int out = options->token_file ? -1 : STDOUT_FILENO;
+    if (options->token_file && is_written_in_place(options->token_file) &&
+        (out = open(options->token_file, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC, 0600)) < 0)
+        return say("%s: %s", options->token_file, strerror(errno)), EXIT_SYSTEM;
     int code = servers_client(options, &client);
     if (code)
         return code;
     cancel_on_signal(client);
-    code = take(options, client);
+    code = take(options, client, out);
     int number = code ? cancel_signal() : 0;
     cancel_on_signal(NULL);
     servers_close(client);

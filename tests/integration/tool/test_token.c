@@ -41,6 +41,20 @@ static void by_a_file(void **state)
     ts_check(!ts_exists(server, "rl:token"), "a lock whose token nobody has is kept");
 }
 
+/* Only a regular file is replaced. The link stands for /dev/stdout when that leads to a file. */
+static void by_a_pipe_or_a_link_to_the_output(void **state)
+{
+    static const char script[] = "cd \"$1\" && mkfifo pipe && ln -s out link && exec 3<>pipe || exit\n"
+                                 "\"$0\" lock -t 30s --token-file pipe token && test -p pipe || exit\n"
+                                 "read -r line <&3; REDLATCH_TOKEN=$line \"$0\" unlock token || exit\n"
+                                 "\"$0\" lock -t 30s --token-file link token >out && test -L link || exit\n"
+                                 "\"$0\" unlock --token-file out token";
+    (void)state;
+    output_of((const char *[]){"sh", "-c", script, TOOL, directory, NULL});
+    ts_del(server, "rl:token");
+    ts_check(output_end == 0, "status %d: %s", output_end, output);
+}
+
 /* Case X17 */
 static void a_stale_token(void **state)
 {
@@ -77,7 +91,7 @@ static int start_with_file(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {ts_test(by_the_environment), ts_test(by_a_file), ts_test(a_stale_token),
-                                       ts_test(ends_while_it_waits)};
+                                       ts_test(by_a_pipe_or_a_link_to_the_output), ts_test(ends_while_it_waits)};
     ts_need_server();
     return ts_run_group("token", tests, sizeof tests / sizeof *tests, start_with_file, stop_server);
 }
