@@ -22,12 +22,8 @@ void say_why_lost(const char *name, rl_client *client, rl_lock *lock, int64_t tt
 /* Prints advice for the failures in the report, each kind once. */
 void say_advice(const char *name, const rl_report *report);
 
-/* These lines follow the message of a grace period. */
-#define GRACE_ADVICE                                                                                                               \
-    "redlatch: wait for it to end; 'redlatch trust --vouch' ends it now, but only if you know that no lock is held\n"              \
-    "redlatch: for next time: planned maintenance needs none with 'redlatch pre-stop' and 'post-start', or 'redlatch handover'; "  \
-    "against crashes use a shorter, renewed ttl on all clients, or three independent servers, or, only for a single server "       \
-    "without failover, trust = all with appendfsync always\n"
+/* This line follows the message of a grace period. */
+#define GRACE_ADVICE "hint: wait, or 'redlatch trust --vouch' if you know no lock is held"
 
 /* What to do about this server's failure, or "". Returns text. */
 const char *cause_advice(const rl_node_result *node, char *text, size_t size);

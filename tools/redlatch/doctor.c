@@ -11,16 +11,19 @@
 #include "servers.h"
 #include "take.h"
 #include "tree.h"
+#include "wrap.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define PIN "doctor:pin" /* the name of that lock */
 #define PIN_MS RL_MAX_TTL_MS
 
 enum { TEXT = 400, MOST = 48 * RL_MAX_NODES }; /* more than there can be */
+enum { GROUP_SIZE = (MOST + 1) * (TEXT + 2) };
 
 static struct found {
     int severity; /* enum rl_severity */
@@ -201,25 +204,31 @@ static const char *shared_text(const struct found *one)
     return one->young ? "server started recently and may have lost held locks" : one->text;
 }
 
-/* One line for all servers that share the finding. */
+/* Prints a text from the column that the cursor is in. */
+static void print_paragraph(const char *text, size_t column)
+{
+    static char escaped[4 * GROUP_SIZE];
+
+    print_wrapped(stdout, escape(escaped, sizeof escaped, text, strlen(text), ""), column, column, terminal_columns(STDOUT_FILENO));
+}
+
+/* One paragraph for all servers that share the finding. */
 static void print_group(struct found *first)
 {
-    printf("%-8s ", words[first->severity]);
+    static char text[GROUP_SIZE];
+    char *end = text;
+
     for (struct found *one = first; one < found + count; one++) {
         if (one->severity != first->severity || strcmp(shared_text(one), shared_text(first)) != 0 ||
             strcmp(one->advice, first->advice) != 0)
             continue;
-        if (one != first)
-            printf(", ");
-        print_escaped(one->server, strlen(one->server));
+        end = stpcpy(stpcpy(end, one == first ? "" : ", "), one->server);
         one->printed = true;
     }
-    printf(": ");
-    print_escaped(shared_text(first), strlen(shared_text(first)));
+    stpcpy(stpcpy(end, ": "), shared_text(first));
+    print_paragraph(text, (size_t)printf("%-8s ", words[first->severity]));
     if (*first->advice)
-        printf("\n         -> ");
-    print_escaped(first->advice, strlen(first->advice));
-    putchar('\n');
+        print_paragraph(first->advice, (size_t)printf("         -> "));
 }
 
 static void print_json(const struct found *one)

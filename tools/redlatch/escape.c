@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <locale.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -95,15 +96,26 @@ void unescape(char *text)
     }
 }
 
+static locale_t utf8; /* without it, every character counts as one column */
+
+static void load_locale(void)
+{
+    utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+}
+
 size_t text_width(const char *text)
 {
-    static locale_t utf8; /* without it, every character counts as one column */
+    return text_width_of(text, strlen(text));
+}
+
+size_t text_width_of(const char *text, size_t bytes)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     size_t width = 0;
 
-    if (!utf8)
-        utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    pthread_once(&once, load_locale);
     locale_t before = uselocale(utf8);
-    for (size_t left = strlen(text); left;) {
+    for (size_t left = bytes; left;) {
         uint32_t code;
         size_t length = utf8_decode(text, left, &code);
         int columns = length ? wcwidth((wchar_t)code) : 1;

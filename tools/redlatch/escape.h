@@ -21,5 +21,6 @@ void unescape(char *text);
 
 /* How many terminal columns an escaped text takes. */
 size_t text_width(const char *text);
+size_t text_width_of(const char *text, size_t bytes);
 
 #endif

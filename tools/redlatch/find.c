@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void note(const void *text, size_t length, void *user_data)
+void names_add(const void *text, size_t length, void *user_data)
 {
     struct names *names = user_data;
     bool full = (names->count & (names->count - 1)) == 0; /* there is room for the next power of two */
@@ -22,7 +22,7 @@ static void note(const void *text, size_t length, void *user_data)
         return;
     }
     memcpy(copy, text, length);
-    at[names->count++] = (struct name){copy, length};
+    at[names->count++] = (struct name){.text = copy, .length = length, .fresh = true};
 }
 
 static int compare(const void *a, const void *b)
@@ -33,17 +33,37 @@ static int compare(const void *a, const void *b)
     return order ? order : (one->length > other->length) - (one->length < other->length);
 }
 
-static void sort(struct names *names)
+void names_sort(struct names *names)
 {
     size_t kept = 0;
 
     if (names->count)
         qsort(names->at, names->count, sizeof *names->at, compare);
     for (size_t i = 0; i < names->count; i++) {
-        if (kept && compare(&names->at[kept - 1], &names->at[i]) == 0)
-            free(names->at[i].text);
-        else
+        struct name name = names->at[i], *same = kept && compare(&names->at[kept - 1], &name) == 0 ? &names->at[kept - 1] : NULL;
+
+        if (!same) {
+            names->at[kept++] = name;
+            continue;
+        }
+        same->rank = name.rank > same->rank ? name.rank : same->rank;
+        same->fresh = same->fresh || name.fresh;
+        free(name.text);
+    }
+    names->count = kept;
+}
+
+void names_drop_stale(struct names *names)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < names->count; i++) {
+        if (names->at[i].fresh) {
+            names->at[i].fresh = false;
             names->at[kept++] = names->at[i];
+        } else {
+            free(names->at[i].text);
+        }
     }
     names->count = kept;
 }
@@ -58,14 +78,14 @@ int find_names(rl_client *client, const char *pattern, rl_report *report, struct
         uint64_t cursor = 0;
         int rc;
         do
-            rc = rl_find_locks(client, node, pattern, &cursor, note, ret, report);
+            rc = rl_find_locks(client, node, pattern, &cursor, names_add, ret, report);
         while (rc == RL_OK && cursor);
         if (rc) {
             failed++;
             code = say_failure("locks may be missing", rc, report);
         }
     } while (++node < rl_report_count(report));
-    sort(ret);
+    names_sort(ret);
     if (ret->incomplete)
         return say("out of memory; locks may be missing"), EXIT_SYSTEM;
     return failed > node / 2 ? code : 0;

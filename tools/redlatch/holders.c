@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static rl_node_result node_of(const rl_report *report, size_t i)
 {
@@ -65,10 +66,11 @@ const char *holder_words(const struct holder *holder, char *text, size_t size)
     if (holder->others)
         snprintf(others, sizeof others, " and %u more", holder->others);
     int length = holder->forgotten
-                     ? snprintf(text, size, "a server may have forgotten its holder, and is in its grace period")
+                     ? snprintf(text, size, "may have a forgotten holder; grace period")
                      : snprintf(text, size, "held by %s%s", *holder->label ? holder->label : "another client", others);
     if (holder->left_ms >= 0 && length > 0 && (size_t)length < size)
-        length += snprintf(text + length, size - (size_t)length, " (%.1f s left)", (double)holder->left_ms / 1000);
+        length += snprintf(text + length, size - (size_t)length, " (%.1f s left%s)", (double)holder->left_ms / 1000,
+                           !holder->forgotten && isatty(STDERR_FILENO) ? " unless renewed" : "");
     /* Those who wait keep a reader out even if no holder does. */
     if (holder->mode != MODE_EXCLUSIVE && holder->waiting && length > 0 && (size_t)length < size)
         snprintf(text + length, size - (size_t)length, "; %u waiting", holder->waiting);

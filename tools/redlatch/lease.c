@@ -5,6 +5,7 @@
 #include "cause.h"
 #include "say.h"
 #include "servers.h"
+#include "terminal.h"
 #include "tree.h"
 
 #include <poll.h>
@@ -100,6 +101,8 @@ bool lease_take(const struct run *run, struct lease *ret_lease, struct end_messa
 
     *ret_lease = (struct lease){0};
     strcpy(ret_end->words, "failed");
+    if (!waiting)
+        terminal_act_for(run->front);
     if (!waiting && (ret_end->code = servers_client(run->options, &waiting)))
         return false;
     servers_describe(run->shared->settings);

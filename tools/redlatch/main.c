@@ -21,7 +21,7 @@ static const struct row {
     {"lock", "-t TIME [OPTION...] NAME", "Acquire a lock and print its lock token", LOCK, lock_command},
     {"extend", "-t TIME [OPTION...] NAME", "Extend a lock, given its lock token", EXTEND, extend_command},
     {"unlock", "[OPTION...] NAME", "Release a lock, given its lock token", UNLOCK, unlock_command},
-    {"status", "[OPTION...] NAME... | --all [PATTERN]", "Show who holds a lock", STATUS, status_command},
+    {"status", "[OPTION...] NAME... | --all [PATTERN] | --watch [PATTERN]", "Show who holds a lock", STATUS, status_command},
     {"wait", "[OPTION...] NAME", "Wait until a lock is free, without acquiring it", WAIT, wait_command},
     {"break", "--id ID [OPTION...] NAME", "Force the release of a lock", BREAK, break_command},
     {"trust", "--vouch [OPTION...]", "End the grace period of restarted servers", TRUST, trust_command},

@@ -88,6 +88,7 @@ static const struct row rows[] = {
     {0, "check", NULL, "only say whether a handover would work", HANDOVER, SET, AT(check), 1, 0},
     {0, "group", "HOST:PORT,...", "with a plain URL: the primary and all its replicas", HANDOVER, SERVERS, AT(group), 0, 0},
     {0, "all", NULL, "list all locks, or those that match PATTERN", STATUS, SET, AT(all), 1, 0},
+    {0, "watch", NULL, "keep that list current on the terminal", STATUS, SET, AT(watch), 1, 0},
     {0, "json", NULL, "print JSON", STATUS | ELECT | DOCTOR, SET, AT(json), 1, 0},
     {'v', "verbose", NULL, "explain what is being done", ALL, SET, AT(verbose), 1, 0},
     {'q', "quiet", NULL, "suppress messages", ALL, SET, AT(quiet), 1, 0},

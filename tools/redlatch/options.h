@@ -46,7 +46,7 @@ struct options {
     const char *state, *group, *from;
     int64_t check;
     /* what is said */
-    int64_t json, all, show, observe, vouch, yes, verbose, quiet, help;
+    int64_t json, all, watch, show, observe, vouch, yes, verbose, quiet, help;
     char **operands; /* what follows the options, with a NULL at the end */
 };
 

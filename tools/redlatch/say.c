@@ -3,30 +3,55 @@
 #include "say.h"
 
 #include "escape.h"
+#include "wrap.h"
 
 #include <redlatch_log.h>
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 bool say_more, say_nothing;
 
+#define ERASE_LINE "\r\033[K"
+static atomic_bool live; /* the cursor may be on the line of say_live */
+
+static void put(const char *text, size_t length)
+{
+    ssize_t ignored = write(STDERR_FILENO, text, length);
+    (void)ignored;
+}
+
 static void say_line(const char *format, va_list values)
 {
-    char raw[3400], line[4096] = "redlatch: ";
+    enum { INDENT = 2, NARROWEST = 20 };
+    char raw[3400], line[4096] = "redlatch: ", lines[2 * sizeof line];
     int kept = errno;
-    size_t length = strlen(line);
+    size_t length = strlen(line), width = terminal_columns(STDERR_FILENO);
 
     vsnprintf(raw, sizeof raw, format, values);
     escape(line + length, sizeof line - length - 1, raw, strlen(raw), "");
-    length = strlen(line);
-    line[length++] = '\n';
-    ssize_t ignored = write(STDERR_FILENO, line, length);
-    (void)ignored;
+    width = width < NARROWEST ? SIZE_MAX : width;
+    length = (size_t)snprintf(lines, sizeof lines, "%s", live && terminal_is_ours(STDERR_FILENO) ? ERASE_LINE : "");
+    for (const char *at = line, *next; *at && length < sizeof lines; at = next) {
+        int indent = at == line ? 0 : INDENT, part = (int)wrap_line(at, width - (size_t)indent, &next);
+        length += (size_t)snprintf(lines + length, sizeof lines - length, "%*s%.*s\n", indent, "", part, at);
+    }
+    put(lines, strlen(lines));
     errno = kept;
+}
+
+void say_live(const char *text)
+{
+    char line[4096];
+
+    if ((atomic_exchange(&live, text != NULL) || text) && terminal_is_ours(STDERR_FILENO)) {
+        snprintf(line, sizeof line, ERASE_LINE "%s", text ? text : "");
+        put(line, strlen(line));
+    }
 }
 
 void say(const char *format, ...)
@@ -67,8 +92,12 @@ bool say_ask(bool yes, const char *question)
         return true;
     if (!isatty(STDIN_FILENO))
         return say("cannot ask for confirmation without a terminal; use --yes"), false;
-    print_escaped(question, strlen(question));
-    printf(" [y/N] ");
+    char text[2048];
+    size_t length = strlen(escape(text, sizeof text - sizeof " [y/N]", question, strlen(question), ""));
+
+    memcpy(text + length, " [y/N]", sizeof " [y/N]");
+    print_words(stdout, text, 0, 0, terminal_columns(STDOUT_FILENO) - strlen(" yes"));
+    putchar(' ');
     fflush(stdout);
     return fgets(answer, sizeof answer, stdin) && (*answer == 'y' || *answer == 'Y');
 }

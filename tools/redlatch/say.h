@@ -24,9 +24,13 @@ enum {
 extern bool say_more;    /* -v */
 extern bool say_nothing; /* -q */
 
-/* One line, "redlatch: ...", by one write and with control characters escaped; errno is left as it was. */
+/* One line, "redlatch: ...", by one write and with control characters escaped; errno is left as it was. A terminal gets it
+ * broken between words. */
 void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void say_if_verbose(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Replaces the last line of the terminal with an escaped text that fits it; NULL removes it. say() writes its lines above it. */
+void say_live(const char *text);
 
 /* Warns of what the client's log has recorded since the last call. */
 void say_notices(rl_client *client);

@@ -5,14 +5,18 @@
 #include "enclosing.h"
 #include "escape.h"
 #include "find.h"
-#include "holders.h"
 #include "json.h"
+#include "look.h"
+#include "progress.h"
 #include "rotation.h"
 #include "say.h"
 #include "servers.h"
-#include "table.h"
+#include "survey.h"
 #include "tree.h"
+#include "watch.h"
+#include "wrap.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,60 +25,8 @@
 
 enum { HELD = 0, FREE = 1 };                           /* exit statuses; the third is EXIT_UNAVAILABLE */
 enum { FIRST_PAUSE_MS = 20, LONGEST_PAUSE_MS = 1000 }; /* of `wait`, between two looks */
-enum { COUNTS_SIZE = 64 };
-
-/* A look at one lock. */
-struct look {
-    const char *name;
-    size_t name_len;
-    int rc; /* of rl_inspect */
-    struct holder holder;
-    struct holders all; /* only after list_holders */
-    rl_report *report;
-};
-
-static int look_at_bytes(rl_client *client, const char *name, size_t length, rl_report *report, struct look *ret)
-{
-    *ret = (struct look){.name = name, .name_len = length, .report = report};
-    ret->rc = rl_inspect(client, name, length, report);
-    holder_read(report, &ret->holder);
-    return ret->rc;
-}
-
-static int look_at(rl_client *client, const char *name, rl_report *report, struct look *ret)
-{
-    return look_at_bytes(client, name, strlen(name), report, ret);
-}
-
-/* The caller frees look->all. */
-static void list_holders(rl_client *client, struct look *look)
-{
-    holders_find(client, look->name, look->name_len, look->report, &look->all);
-    holders_find_waits(client, look->name, look->name_len, &look->all);
-    look->holder = look->all.main;
-}
 
 /* ---- status -------------------------------------------------------------------------------------------------------------------------- */
-
-/* Held by whom most servers name, if those are a majority. */
-static const char *state_of(const struct look *look)
-{
-    if (look->rc == RL_OK)
-        return "free";
-    if (look->rc != RL_BUSY)
-        return "unknown";
-    if (!look->holder.servers)
-        return "being passed on";
-    return look->holder.servers > rl_report_count(look->report) / 2 ? "held" : "undecided";
-}
-
-static rl_node_result server(const struct look *look, size_t i)
-{
-    rl_node_result node = {.size = sizeof node};
-    if (rl_report_node(look->report, i, &node) == RL_OK && strstr(node.node, "://"))
-        node.node = strstr(node.node, "://") + 3;
-    return node;
-}
 
 static void print_json_holders(const struct holders *holders)
 {
@@ -100,7 +52,7 @@ static void print_json(const struct look *look)
 {
     json_open(NULL, '{');
     json_bytes("name", look->name, look->name_len);
-    json_text("state", state_of(look));
+    json_text("state", look_state(look));
     json_text("holder", look->holder.label);
     json_text("id", look->holder.id);
     json_number("left_ms", look->holder.left_ms);
@@ -108,7 +60,7 @@ static void print_json(const struct look *look)
     json_number("waiting", look->holder.waiting);
     json_open("servers", '[');
     for (size_t i = 0; i < rl_report_count(look->report); i++) {
-        rl_node_result node = server(look, i);
+        rl_node_result node = look_server(look, i);
         json_open(NULL, '{');
         json_text("server", node.node);
         json_text("said", rl_stroutcome(node.outcome));
@@ -124,91 +76,68 @@ static void print_json(const struct look *look)
     json_close('}');
 }
 
-/* Describes the readers and permits, as in "1 reader, 2 permits". Returns text, which is empty if there are none. */
-static const char *count_holders(const struct holders *holders, const char *separator, char text[COUNTS_SIZE])
+/* Appends a field to a line that has reached *column. On a terminal, one that does not fit begins a new line. */
+__attribute__((format(printf, 2, 3))) static void print_field(size_t *column, const char *format, ...)
 {
-    size_t readers = 0, permits = 0;
-    int length = 0;
+    enum { GAP = 3, INDENT = 2 };
+    size_t width = terminal_columns(STDOUT_FILENO);
+    char text[400];
+    va_list values;
 
-    for (size_t i = 0; i < holders->held; i++) {
-        readers += holders->at[i].mode == MODE_SHARED;
-        permits += holders->at[i].mode == MODE_PERMIT;
+    va_start(values, format);
+    vsnprintf(text, sizeof text, format, values);
+    va_end(values);
+    if (*column + GAP + text_width(text) <= width) {
+        printf("%*s%s", GAP, "", text);
+        *column += GAP + text_width(text);
+    } else {
+        printf("\n%*s", INDENT, "");
+        *column = print_words(stdout, text, INDENT, INDENT, width);
     }
-    *text = '\0';
-    if (readers)
-        length = snprintf(text, COUNTS_SIZE, "%zu reader%s%s", readers, readers == 1 ? "" : "s", permits ? separator : "");
-    if (permits)
-        snprintf(text + length, COUNTS_SIZE - (size_t)length, "%zu permit%s", permits, permits == 1 ? "" : "s");
-    return text;
-}
-
-/* Returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
-static int64_t grantable_ms(const struct look *look)
-{
-    size_t servers = rl_report_count(look->report),
-           quorum = servers_settings()->quorum ? servers_settings()->quorum : servers / 2 + 1;
-    int64_t longest = 0;
-
-    for (size_t i = 0; i < servers; i++) {
-        int64_t ms = server(look, i).grace_elapsed_ms ? server(look, i).grace_elapsed_ms : INT64_MAX;
-        size_t granting = 0;
-
-        for (size_t j = 0; j < servers; j++)
-            granting += !server(look, j).grace_elapsed_ms || server(look, j).grace_elapsed_ms >= ms;
-        if (granting >= quorum && ms > longest)
-            longest = ms;
-    }
-    return longest == INT64_MAX ? -1 : longest;
 }
 
 /* A lock without a key may still have a holder whom the servers have forgotten. */
-static void print_state(const struct look *look)
+static void print_state(const struct look *look, size_t *column)
 {
-    int64_t ms = look->rc == RL_OK ? grantable_ms(look) : -1;
+    const struct holder *holder = &look->holder;
+    int64_t ms = look->rc == RL_OK ? look_grantable_ms(look) : -1;
 
-    if (ms < 0)
-        printf("   %s", state_of(look));
-    else if (ms < 1000 || servers_settings()->max_ttl_ms)
-        printf("   in a grace period: a forgotten holder may still be working, so requests wait");
-    else
-        printf("   free for a ttl of up to %lld s; a longer one waits for the grace period", (long long)ms / 1000);
-}
-
-enum { WAIT_TEXT = 160 };
-
-/* Returns "" if the holder is not known to wait. */
-static const char *wait_words(const struct holder *holder, const char *before, char text[WAIT_TEXT])
-{
-    char more[32] = "";
-
-    if (!*holder->waits_for)
-        return "";
-    if (holder->wanted_names > 1)
-        snprintf(more, sizeof more, " and %u more", holder->wanted_names - 1);
-    snprintf(text, WAIT_TEXT, "%swaits for %s%s%s", before, holder->waits_for, more, holder->deadlocked ? " (DEADLOCK)" : "");
-    return text;
+    if (!strcmp(look_state(look), "held")) {
+        print_field(column, "held by %s", *holder->label ? holder->label : "another program");
+        print_field(column, "id %s", holder->id);
+    } else if (ms < 0) {
+        print_field(column, "%s", look_state(look));
+    } else if (ms < 1000 || servers_settings()->max_ttl_ms) {
+        print_field(column, "in a grace period: a forgotten holder may still be working, so requests wait");
+    } else {
+        print_field(column, "free for a ttl of up to %lld s; a longer one waits for the grace period", (long long)ms / 1000);
+    }
 }
 
 /* Programs parse the piped form of this line and of those below it, so that form never changes. */
 static void print_line(const struct look *look, bool terminal)
 {
     const struct holder *holder = &look->holder;
-    const char *state = state_of(look);
-    char wait[WAIT_TEXT], counts[COUNTS_SIZE];
+    char wait[WAIT_TEXT], counts[COUNTS_SIZE], name[4 * RL_MAX_NAME + 1];
+    size_t column = 0;
 
-    print_escaped(look->name, look->name_len);
-    print_state(look);
-    if (!strcmp(state, "held"))
-        printf(" by %s   id %s", *holder->label ? holder->label : "another program", holder->id);
+    if (terminal)
+        column =
+            print_words(stdout, escape(name, sizeof name, look->name, look->name_len, ""), 0, 0, terminal_columns(STDOUT_FILENO));
+    else
+        print_escaped(look->name, look->name_len);
+    print_state(look, &column);
     if (holder->fence)
-        printf("   fence %lld", (long long)holder->fence);
+        print_field(&column, "fence %lld", (long long)holder->fence);
     if (holder->left_ms >= 0)
-        printf("   free in %.1f s at the latest, unless it is renewed", (double)holder->left_ms / 1000);
+        print_field(&column, "free in %.1f s at the latest, unless it is renewed", (double)holder->left_ms / 1000);
     if (holder->waiting)
-        printf("   %u %s", holder->waiting, terminal ? "waiting" : "wait");
+        print_field(&column, "%u %s", holder->waiting, terminal ? "waiting" : "wait");
     if (*count_holders(&look->all, "   ", counts))
-        printf("   %s", counts);
-    puts(wait_words(holder, "   holder ", wait));
+        print_field(&column, "%s", counts);
+    if (*wait_words(holder, "holder ", wait))
+        print_field(&column, "%s", wait);
+    putchar('\n');
 }
 
 /* The first line says all about an exclusive holder. */
@@ -238,7 +167,7 @@ static void print_servers(const struct look *look)
         printf("  %s\n", line);
     }
     for (size_t i = 0; i < rl_report_count(look->report); i++) {
-        rl_node_result node = server(look, i);
+        rl_node_result node = look_server(look, i);
         const char *text = node.cause;
         printf("  ");
         print_escaped(node.node, strlen(node.node));
@@ -251,102 +180,49 @@ static void print_servers(const struct look *look)
     }
 }
 
-static const char *const columns[] = {"NAME", "STATE", "HOLDER", "ID", "FENCE", "EXPIRES", "WAITING"};
-enum { COLUMNS = sizeof columns / sizeof *columns };
-
-static void add_time(struct table *table, int64_t ms)
-{
-    long long s = ms / 1000;
-
-    if (ms < 0)
-        table_addf(table, "-");
-    else if (s < 60)
-        table_addf(table, "%lld.%llds", s, (long long)ms % 1000 / 100);
-    else if (s < 3600)
-        table_addf(table, "%lldm%02llds", s / 60, s % 60);
-    else if (s < 86400)
-        table_addf(table, "%lldh%02lldm", s / 3600, s % 3600 / 60);
-    else
-        table_addf(table, "%lldd%02lldh", s / 86400, s % 86400 / 3600);
-}
-
-/* Adds the header, unless the table has it already. */
-static void add_header(struct table *table, const char *const *names)
-{
-    for (size_t i = table->count; i < table->columns; i++)
-        table_addf(table, "%s", names[i]);
-}
-
-static void add_row(struct table *table, const struct look *look)
-{
-    const struct holder *holder = &look->holder;
-    char wait[WAIT_TEXT], counts[COUNTS_SIZE];
-
-    add_header(table, columns);
-    table_add(table, look->name, look->name_len);
-    if (*count_holders(&look->all, ", ", counts))
-        table_addf(table, "%s (%s)", state_of(look), counts);
-    else
-        table_addf(table, "%s", state_of(look));
-    if (holder->others)
-        table_addf(table, "%s and %u more%s", *holder->label ? holder->label : "-", holder->others, wait_words(holder, ", ", wait));
-    else
-        table_addf(table, "%s%s", *holder->label ? holder->label : "-", wait_words(holder, ", ", wait));
-    table_addf(table, "%s", *holder->id ? holder->id : "-");
-    if (holder->fence)
-        table_addf(table, "%lld", (long long)holder->fence);
-    else
-        table_addf(table, "-");
-    add_time(table, holder->left_ms);
-    table_addf(table, "%u", holder->waiting);
-}
-
 /* Prints the readers and permits for a terminal. Returns false without memory. */
 static bool print_holder_table(const struct holders *holders)
 {
     static const char *const names[] = {"MODE", "HOLDER", "ID", "EXPIRES"};
-    struct table table = {.columns = sizeof names / sizeof *names};
+    struct table table = {.columns = sizeof names / sizeof *names, .names = names};
     char wait[WAIT_TEXT];
 
     for (size_t i = 0; i < holders->held; i++) {
         const struct holder *holder = &holders->at[i];
         if (holder->mode == MODE_EXCLUSIVE)
             continue;
-        add_header(&table, names);
+        table_add_header(&table);
         if (holder->mode == MODE_PERMIT)
             table_addf(&table, "permit %d", holder->permit);
         else
             table_addf(&table, "reader");
         table_addf(&table, "%s%s", *holder->label ? holder->label : "-", wait_words(holder, ", ", wait));
         table_addf(&table, "%s", holder->id);
-        add_time(&table, holder->left_ms);
+        table_add_time(&table, holder->left_ms);
     }
-    return table_print(&table);
+    return table_print(&table, stdout, terminal_columns(STDOUT_FILENO));
 }
 
 /* Prints each server's answer for a terminal. Returns false without memory. */
 static bool print_server_table(const struct look *look)
 {
     static const char *const names[] = {"SERVER", "HOLDER ID", "EXPIRES", "LATENCY", "ANSWER"};
-    struct table table = {.columns = sizeof names / sizeof *names};
+    struct table table = {.columns = sizeof names / sizeof *names, .names = names};
 
     for (size_t i = 0; i < rl_report_count(look->report); i++) {
-        rl_node_result node = server(look, i);
+        rl_node_result node = look_server(look, i);
         char answer[1000];
 
-        add_header(&table, names);
+        table_add_header(&table);
         table_add(&table, node.node, strlen(node.node));
         table_addf(&table, "%s", *node.holder_id ? node.holder_id : "-");
-        add_time(&table, node.holder_left_ms);
-        if (node.rtt_us >= 0)
-            table_addf(&table, "%.1fms", (double)node.rtt_us / 1000);
-        else
-            table_addf(&table, "-");
+        table_add_time(&table, node.holder_left_ms);
+        table_add_latency(&table, node.rtt_us);
         snprintf(answer, sizeof answer, "%s%s%s", *node.holder_id ? "held" : rl_stroutcome(node.outcome), *node.cause ? ": " : "",
                  node.cause);
         table_add(&table, answer, strlen(answer));
     }
-    return table_print(&table);
+    return table_print(&table, stdout, terminal_columns(STDOUT_FILENO));
 }
 
 /* Prints what follows the first line of `status NAME`. */
@@ -382,16 +258,16 @@ static int show(const struct options *options, rl_client *client, const char *na
                 struct table *table)
 {
     struct look look;
-    int rc = look_at_bytes(client, name, length, report, &look);
+    int rc = look_at(client, name, length, report, &look);
 
     if (options->all && rc == RL_OK)
         return FREE;
     if (options->json || !options->quiet)
-        list_holders(client, &look);
+        look_for_holders(client, &look);
     if (options->json) {
         print_json(&look);
     } else if (table) {
-        add_row(table, &look);
+        look_add_row(table, &look);
     } else if (!options->quiet) {
         bool terminal = isatty(STDOUT_FILENO);
 
@@ -409,12 +285,26 @@ static int show(const struct options *options, rl_client *client, const char *na
     return rc == RL_BUSY ? HELD : rc == RL_OK ? FREE : rc == RL_E_AUTH && !options->all ? EXIT_REFUSED : EXIT_UNAVAILABLE;
 }
 
+static void show_servers(const struct options *options, rl_client *client, rl_report *report)
+{
+    struct survey survey;
+
+    survey_take(client, report, &survey);
+    if (isatty(STDOUT_FILENO) && !options->json)
+        survey_print(&survey, stdout, terminal_columns(STDOUT_FILENO));
+    else
+        survey_say(&survey);
+}
+
 /* 0 if there is one, 1 if there is none, or what is wrong. */
 static int show_all(const struct options *options, rl_client *client, rl_report *report)
 {
     struct names names = {0};
-    struct table table = {.columns = COLUMNS};
-    bool aligned = isatty(STDOUT_FILENO) && !options->quiet;
+    struct table table = look_table();
+    bool aligned = isatty(STDOUT_FILENO) && !options->quiet && !options->json;
+
+    if (!options->quiet)
+        show_servers(options, client, report);
     int trouble = find_names(client, *options->operands ? *options->operands : "*", report, &names), code = FREE;
 
     for (size_t i = 0; i < names.count; i++) {
@@ -422,7 +312,9 @@ static int show_all(const struct options *options, rl_client *client, rl_report 
         code = one == HELD && code == FREE ? HELD : one == EXIT_UNAVAILABLE ? one : code;
     }
     names_free(&names);
-    if (!table_print(&table))
+    if (aligned && code == FREE && !trouble)
+        puts(*options->operands ? "No held lock matches." : "No lock is held.");
+    if (!table_print(&table, stdout, terminal_columns(STDOUT_FILENO)))
         return say("out of memory; locks may be missing"), EXIT_SYSTEM;
     return trouble ? trouble : code;
 }
@@ -444,10 +336,12 @@ int status_command(struct options *options)
     rl_report *report;
     int code;
 
-    if (options->all && options->operands[0] && options->operands[1])
-        return say("status: --all takes at most one PATTERN; quote it"), EXIT_USAGE;
-    if (!options->all && !options->operands[0])
-        return say("status: expected a NAME, or --all"), EXIT_USAGE;
+    if ((options->all || options->watch) && options->operands[0] && options->operands[1])
+        return say("status: %s takes at most one PATTERN; quote it", options->watch ? "--watch" : "--all"), EXIT_USAGE;
+    if (!options->all && !options->watch && !options->operands[0])
+        return say("status: expected a NAME, --all or --watch"), EXIT_USAGE;
+    if (options->watch && (options->json || !terminal_can_redraw(STDOUT_FILENO)))
+        return say("status: --watch needs a terminal and prints no JSON; use --all"), EXIT_USAGE;
     if ((code = servers_client(options, &client)))
         return code;
     if (rl_report_new(&report))
@@ -456,7 +350,10 @@ int status_command(struct options *options)
         json_open(NULL, '{');
         json_open("locks", '[');
     }
-    code = options->all ? show_all(options, client, report) : show_each(options, client, report);
+    if (options->watch)
+        code = watch_locks(client, *options->operands ? *options->operands : "*", report);
+    else
+        code = options->all ? show_all(options, client, report) : show_each(options, client, report);
     if (options->json) {
         json_close(']');
         json_close('}');
@@ -498,15 +395,19 @@ int wait_command(struct options *options)
         return EXIT_SYSTEM;
     if (options->wait_ms)
         enclosing_warn_of_wait(client, name);
-    while (look_at(client, name, report, &look) != RL_OK && is_worth_waiting(&look, answered, retry_until) && now_ms() < end) {
+    while (look_at(client, name, strlen(name), report, &look) != RL_OK && is_worth_waiting(&look, answered, retry_until) &&
+           now_ms() < end) {
         int64_t left = end - now_ms(), pause = pause_ms / 2 + rand() % (pause_ms / 2);
+        if (pause_ms == FIRST_PAUSE_MS)
+            progress_start(client, name, &look.holder);
         answered = answered || look.rc == RL_BUSY;
         pause = pause < left ? pause : left;
         nanosleep((struct timespec[]){timespec_of_ms(pause)}, NULL);
         pause_ms = pause_ms * 2 < LONGEST_PAUSE_MS ? pause_ms * 2 : LONGEST_PAUSE_MS;
     }
+    progress_stop();
     if (look.rc == RL_BUSY) {
-        char words[120];
+        char words[160];
         say("%s: %s", name, holder_words(&look.holder, words, sizeof words));
         code = EXIT_BUSY;
     } else if (look.rc) {
@@ -521,7 +422,7 @@ int wait_command(struct options *options)
 
 static bool is_confirmed(const struct options *options, const struct holder *holder)
 {
-    char question[400], words[120];
+    char question[400], words[160];
 
     snprintf(question, sizeof question, "%.100s is %s. If the holder is still running, two may work at once. Break the lock?",
              options->operands[0], holder_words(holder, words, sizeof words));
@@ -531,7 +432,7 @@ static bool is_confirmed(const struct options *options, const struct holder *hol
 /* Replaces look->holder with the one that has this id. Returns false if there is none. */
 static bool choose_holder(rl_client *client, struct look *look, const char *id)
 {
-    list_holders(client, look);
+    look_for_holders(client, look);
     for (size_t i = 0; i < look->all.count; i++)
         if (strcasecmp(look->all.at[i].id, id) == 0)
             look->holder = look->all.at[i];
@@ -546,7 +447,7 @@ static int take_away(const struct options *options, rl_client *client, rl_report
     const char *name = options->operands[0];
     struct look look;
     rl_lock *lock;
-    int rc = look_at(client, name, report, &look);
+    int rc = look_at(client, name, strlen(name), report, &look);
 
     if (rc < 0)
         return say_failure(name, rc, report);

@@ -5,13 +5,13 @@
 #include "cause.h"
 #include "enclosing.h"
 #include "escape.h"
+#include "progress.h"
 #include "rotation.h"
 #include "say.h"
 #include "servers.h"
 #include "tree.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,33 +44,6 @@ static void find_obstacle(rl_client *client, const rl_request *request, const rl
 
 /* ---- Waiting ---------------------------------------------------------------------------------------------------------------------- */
 
-static char announcement[240 + sizeof GRACE_ADVICE];
-
-static void on_alarm(int number)
-{
-    (void)number;
-    ssize_t ignored = write(STDERR_FILENO, announcement, strlen(announcement));
-    (void)ignored;
-}
-
-/* In a second, unless the lock is ours by then. */
-static void announce(const char *name, const struct holder *holder)
-{
-    char words[120], shown[64];
-    sigset_t one;
-
-    if (say_nothing || (!holder->forgotten && !isatty(STDERR_FILENO))) /* a grace period belongs into logs, too (R11) */
-        return;
-    snprintf(announcement, sizeof announcement, "redlatch: waiting for %s, %s\n%s",
-             escape(shown, sizeof shown, name, strlen(name), ""), holder_words(holder, words, sizeof words),
-             holder->forgotten ? GRACE_ADVICE : "");
-    sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm, .sa_flags = SA_RESTART}, NULL);
-    sigemptyset(&one);
-    sigaddset(&one, SIGALRM);
-    sigprocmask(SIG_UNBLOCK, &one, NULL);
-    alarm(1);
-}
-
 /* A nested run watches its wait, because the waiter ahead of it may turn out to wait for the enclosing run. */
 static struct {
     rl_client *client;
@@ -99,6 +72,19 @@ static void say_deadlock(const char *name, const rl_report *report, const char *
     say("%s: deadlock, %s: %s", name, outcome, cycle);
 }
 
+/* The longest grace period of a server; -1 = there is none. */
+static int64_t grace_left_ms(const rl_report *report)
+{
+    int64_t left_ms = -1;
+
+    for (size_t i = 0; i < rl_report_count(report); i++) {
+        rl_node_result node = {.size = sizeof node};
+        if (rl_report_node(report, i, &node) == RL_OK && node.outcome == RL_NODE_GRACE && node.holder_left_ms > left_ms)
+            left_ms = node.holder_left_ms;
+    }
+    return left_ms;
+}
+
 /* Says once per outage why a wait makes no progress. With -v, also reports trouble with renewal. */
 static void on_event(rl_lock *lock, const rl_event *event, void *name)
 {
@@ -116,6 +102,7 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
         say_deadlock(name, event->report, "still waiting (see --break-deadlock)");
         return;
     }
+    progress_grace(grace_left_ms(event->report));
     end_wait_if_blocked(event);
     if (event->status >= 0) {
         failing_since = -1;
@@ -126,19 +113,6 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
         say_retrying(name, event->status, event->report);
         said = true;
     }
-}
-
-/* The longest grace period of a server; -1 = there is none. */
-static int64_t grace_left_ms(const rl_report *report)
-{
-    int64_t left_ms = -1;
-
-    for (size_t i = 0; i < rl_report_count(report); i++) {
-        rl_node_result node = {.size = sizeof node};
-        if (rl_report_node(report, i, &node) == RL_OK && node.outcome == RL_NODE_GRACE && node.holder_left_ms > left_ms)
-            left_ms = node.holder_left_ms;
-    }
-    return left_ms;
 }
 
 static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_report *report, rl_lock **ret_lock,
@@ -174,7 +148,7 @@ static struct refusal refuse(const struct options *options, const char *name, in
                              const rl_report *report)
 {
     struct refusal refusal = {.code = EXIT_INTERNAL, .words = "failed"}; /* canceled: nobody will see it */
-    char words[120], label[150];
+    char words[160], label[150];
 
     if (nested.blocked) {
         say("%s: already held by an enclosing redlatch run, which would wait for itself", name);
@@ -188,8 +162,8 @@ static struct refusal refuse(const struct options *options, const char *name, in
                  escape(label, sizeof label, holder->label, strlen(holder->label), "\""), (long long)holder->left_ms);
         if (refusal.code || holder->forgotten) /* with --exit-busy 0 a job would be skipped in silence */
             say("%s: %s", name, holder_words(holder, words, sizeof words));
-        if (holder->forgotten && !say_nothing)
-            fputs(GRACE_ADVICE, stderr);
+        if (holder->forgotten)
+            say(GRACE_ADVICE);
     } else if (rc != RL_CANCELED) {
         refusal.code = say_failure(name, rc, report);
     }
@@ -238,10 +212,9 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
         failing = false;
     }
     if (options->wait_ms && !nested.blocked && (rc == RL_BUSY || failing)) {
-        if (rc == RL_BUSY)
-            announce(name, &holder);
+        progress_start(client, name, &holder);
         rc = acquire(client, request, options->wait_ms, report, ret_lock, &holder);
-        alarm(0);
+        progress_stop();
     }
     if (rc)
         *ret_refusal = refuse(options, name, rc, &holder, report);

@@ -42,7 +42,7 @@ static void says_who_is_waited_for(void **state)
     (void)state;
     ts_set_px(server, "rl:told", "0123456789abcdef0123456789abcdef:web-3:812", 0);
     struct tool terminal = start_on_terminal(TOOL, "run", "told", "true");
-    await_text(&terminal, "redlatch: waiting for told, held by web-3:812\r\n");
+    await_text(&terminal, " for told: held by web-3:812");
     ts_del(server, "rl:told");
     ts_equal(end_of(&terminal), 0);
 }

@@ -343,7 +343,7 @@ static void text_stays_text(void **state)
     expect(75, "busy holder=\"x\\x22 left_ms=0\\x5c\" left_ms=-1\n", "run", "-q", "-n", "--status-fd", "1", name, "true");
     expect(1, "\"name\":\"\\u009b\"", "status", "--json", "\xc2\x9b");
     struct tool terminal = start_on_terminal(TOOL, "run", name, "true");
-    await_text(&terminal, shown);
+    await_text(&terminal, " for a\\x1b[2J"); /* the rest gives way to the holder */
     ts_del(server, key);
     ts_equal(end_of(&terminal), 0);
 }

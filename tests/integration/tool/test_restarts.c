@@ -88,9 +88,8 @@ static void a_grace_period_is_named(void **state)
     output_with("run", "-n", "--exit-busy", "0", "--ttl", "1h", "job", "echo", "ran");
     ts_equal(output_end, 0);
     check_output("grace period (36");
-    check_output("wait for it to end");
-    check_output("redlatch handover");
-    check_output("appendfsync always");
+    check_output("s left)\nredlatch: hint: wait, or 'redlatch trust --vouch' if you know no lock is held\n");
+    ts_between(strlen(output), 1, 160);
     ts_check(!strstr(output, "ran\n") && !strstr(output, "held by"), "it says: %s", output);
     output_with("status", "job");
     check_output("a request waits out a grace period of its ttl");
@@ -101,7 +100,7 @@ static void a_grace_period_is_named(void **state)
     check_output("a request waits out a grace period of its ttl");
     struct tool waiter = start("run", "--ttl", "1h", "job", "true"), candidate = start("elect", "--ttl", "10m", "office", "true");
     await_text(&waiter, "grace period (3");
-    await_text(&waiter, "redlatch handover");
+    await_text(&waiter, "redlatch trust --vouch");
     await_text(&candidate, "grace period");
     kill(waiter.child.pid, SIGTERM);
     kill(candidate.child.pid, SIGTERM);

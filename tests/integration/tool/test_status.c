@@ -128,7 +128,7 @@ static void vouches(void **state)
     (void)run_tool("status", "--urls", ts_server_url(one), "vouched");
     ts_equal(ts_dbsize(one), 0); /* to look writes nothing */
     struct tool refused = start("run", "-n", "--set", file, "vouched", "true");
-    await_text(&refused, "may have forgotten its holder");
+    await_text(&refused, "may have a forgotten holder; grace period");
     await_text(&refused, "redlatch trust --vouch");
     ts_equal(end_of(&refused), 75);
     ts_equal(run_tool("trust", "--set", file), 64);
@@ -145,14 +145,14 @@ static void labels_columns_on_a_terminal(void **state)
     ts_equal(run_tool("lock", "--prefix", "t:", "-t", "2h", "--permits", "2", "--label", "web-2", "mixed"), 0);
     ts_command(server, "ZADD {t:mixed}:queue 1 waiter");
     struct tool one = start_on_terminal(TOOL, "status", "--prefix", "t:", "mixed");
-    await_text(&one, "   1 waiting   1 reader   1 permit\r\nMODE      HOLDER  ID                EXPIRES\r\npermit ");
+    await_text(&one, "   1 waiting\r\n  1 reader   1 permit\r\nMODE      HOLDER  ID                EXPIRES\r\npermit ");
     await_text(&one, "  web-2   "); /* Which permit it got is random. */
     await_text(&one, "\r\nreader    web-1   ");
     await_text(&one, "  HOLDER ID         EXPIRES  LATENCY  ANSWER\r\n");
     await_text(&one, "  held");
     ts_equal(end_of(&one), 0);
     struct tool all = start_on_terminal(TOOL, "status", "--prefix", "t:", "--all");
-    await_text(&all, "mixed  held (1 reader, 1 permit)  web-2 and 1 more");
+    await_text(&all, "mixed  1 reader, 1 permit  web-2 and 1 more");
     ts_equal(end_of(&all), 0);
     output_of((const char *[]){TOOL, "status", "--prefix", "t:", "mixed", NULL});
     ts_check(strstr(output, "   1 wait   1 reader   1 permit\n  permit ") && !strstr(output, "SERVER"), "%s", output);

@@ -59,8 +59,10 @@ static inline struct tool start_on_terminal_with(const char **arguments)
 {
     struct tool tool = {0};
     tool.child.pid = forkpty(&tool.child.in, NULL, NULL, NULL);
-    if (tool.child.pid == 0)
+    if (tool.child.pid == 0) {
+        setenv("TERM", "xterm", 1);
         _exit(exec_arguments((char **)arguments));
+    }
     return tool;
 }
 

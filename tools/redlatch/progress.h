@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+/* progress.h - tells of a wait for a lock, once it has lasted for a second.
+ *
+ * In the foreground of a terminal, one line is kept current. Elsewhere on a terminal the holder is named once, and a log is only told of a
+ * grace period. */
+#ifndef TOOL_PROGRESS_H
+#define TOOL_PROGRESS_H
+
+#include "holders.h"
+
+#include <redlatch.h>
+
+/* Starts a thread, which uses the client and the name until progress_stop. Without a thread, the wait is silent. */
+void progress_start(rl_client *client, const char *name, const struct holder *holder);
+
+/* Tells what is left of the grace period that refused the last attempt, or -1 if none did. */
+void progress_grace(int64_t left_ms);
+
+/* Removes the line. It may be called without progress_start. */
+void progress_stop(void);
+
+#endif
