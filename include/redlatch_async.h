@@ -105,8 +105,8 @@ RL_API RL_CHECK int rl_async_acquire_all(rl_async *async, const char *const name
 RL_API RL_CHECK int rl_async_extend(rl_lock *lock, int64_t ttl_ms, rl_done_cb *cb, void *user_data, rl_op **ret_op);
 
 /* Releases: see rl_release_with. Consumes the handle now, except on RL_E_INVALID and RL_E_FORKED. A running extend of this lock ends
- * with RL_CANCELED first. Cannot be cancelled, and cannot run out of memory: without it the callback comes with RL_E_NO_QUORUM and the
- * release is sent as soon as there is some. cb may be NULL.
+ * with RL_CANCELED first; if other handles remain, only one that was begun through this handle. Cannot be cancelled, and cannot run out
+ * of memory: without it the callback comes with RL_E_NO_QUORUM and the release is sent as soon as there is some. cb may be NULL.
  *
  * Returns RL_OK (the callback will come), RL_E_INVALID, RL_E_CLOSED (nothing was sent; free when the lease ends), RL_E_FORKED. The
  * callback's status is one of rl_release_with's, or RL_CANCELED if the client was freed first. Since 0.1. */
