@@ -65,4 +65,17 @@ redlatch_tool = executable(
 install_data('completions/redlatch.bash', rename: 'redlatch', install_dir: get_option('datadir') / 'bash-completion/completions')
 install_data('completions/redlatch.fish', install_dir: get_option('datadir') / 'fish/vendor_completions.d')
 install_data('completions/_redlatch', install_dir: get_option('datadir') / 'zsh/site-functions')
-install_data('../../packaging/redis-grace-period.conf', install_dir: get_option('datadir') / 'redlatch')
+
+# The drop-in is written for the prefix /usr. The paths are escaped for sed.
+drop_in_edits = []
+foreach old, new : {'/usr/bin/redlatch': get_option('bindir') / 'redlatch', '/usr/lib$': get_option('libdir')}
+  path = (get_option('prefix') / new).replace('\\', '\\\\').replace('&', '\\&').replace('|', '\\|')
+  drop_in_edits += ['-e', 's|@0@|@1@|'.format(old, path)]
+endforeach
+drop_in = configure_file(
+  input: '../../packaging/redis-grace-period.conf',
+  output: 'redis-grace-period.conf',
+  command: ['sed', drop_in_edits, '@INPUT@'],
+  capture: true,
+  install_dir: get_option('datadir') / 'redlatch',
+)
