@@ -64,6 +64,7 @@ class Name(NamedTuple):
 def sources() -> list[str]:
     """Paths below lib/, in the order of meson's files."""
     folders = re.findall(r"^subdir\('(\w+)'\)", read(LIB / "meson.build"), re.MULTILINE)
+    folders.sort(key=lambda folder: folder != "modules")  # Its declarations must come before the features' definitions.
     listed = [f"{f}/{name}" for f in folders for name in re.findall(r"^  '(\w+\.c)',", read(LIB / f / "meson.build"), re.MULTILINE)]
     return [*listed, *CONDITIONAL]
 

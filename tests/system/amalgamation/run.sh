@@ -44,7 +44,7 @@ size_of 290 -std=c11 "${without_modules[@]}"
     fail 'the smallest program has parts of features that it does not use'
 echo "ok: without modules the README's program has $bytes bytes of text"
 size_of 390
-nm demo | grep -q rli_slot_map || fail 'the check for parts of features looks for the wrong names'
+nm demo | grep rli_slot_map >symbols || fail 'the check for parts of features looks for the wrong names'
 echo "ok: with all modules it has $bytes bytes of text"
 
 everything=("${strict[@]}" "${other_hiredis[@]}" -DRL_WITH_TLS=1 -DRL_WITH_EVENT=1 examples/outside/outside_loop.c amalgamation/redlatch.c
