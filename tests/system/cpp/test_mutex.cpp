@@ -172,6 +172,23 @@ static void scoped_lock_does_not_livelock(void **)
     ts_between(CountingMutex::locks, 100, most_locks);
 }
 
+/* Whether contenders livelock without the pause depends on the scheduler, so this looks at the pause itself. */
+static void the_pause_grows_while_tries_fail(void **)
+{
+    Client c = client();
+    Mutex mutex(c, "growing", 30s);
+    int64_t pause_ms = 0;
+    for (int round = 0; round < 30 && pause_ms < 250; round++) {
+        int64_t began = ts_mono_ms();
+        std::lock_guard guard(mutex);
+        pause_ms = round < 3 ? 0 : ts_mono_ms() - began; /* The first rounds connect and load scripts. */
+        ts_check(!mutex.try_lock(), "held twice");
+    }
+    ts_check(pause_ms >= 250, "the last pause was %d ms", int(pause_ms));
+    mutex.lock(); /* This resets the thread's pause for the next case. */
+    mutex.unlock();
+}
+
 /* The pause of scoped_lock must not grow in a loop that only looks like it. */
 static void a_lock_after_a_try_pauses_briefly(void **)
 {
@@ -432,6 +449,7 @@ int main()
         CPP_TEST(threads_share_one_object),
         CPP_TEST(each_reader_has_its_own_hold),
         CPP_TEST(scoped_lock_does_not_livelock),
+        CPP_TEST(the_pause_grows_while_tries_fail),
         CPP_TEST(a_lock_after_a_try_pauses_briefly),
         CPP_TEST(a_try_of_another_mutex_causes_a_short_pause),
         CPP_TEST(a_condition_variable_releases_and_retakes_it),
