@@ -84,7 +84,7 @@ fi
 
 # The map lists the folders in the order of the build, and the sources that it names exist.
 map=$root/docs/architecture.md
-listed=$(sed -n '/^```$/,/^```$/s|^\([a-z_]*\)/ .*|\1|p' "$map")
+listed=$(sed -n '/^```$/,/^```$/s|^\([a-z_]*\)/.*|\1|p' "$map")
 built=$(sed -n "s/^subdir('\(.*\)')\$/\1/p" "$root/lib/meson.build" && echo adapters)
 if [ "$listed" != "$built" ]; then
     printf 'docs/architecture.md should list these folders:\n%s\n' "$built"
