@@ -51,7 +51,7 @@ static inline const char *next_command(struct rli_node *node, rli_instant now)
     const char *bytes = node->out.bytes + node->out.from;
     ssize_t size = rli_node_unsent(node) ? ts_resp_length(bytes, rli_node_unsent(node)) : 0;
     size_t length = 0;
-    ts_words words;
+    ts_words words = {0};
 
     if (size == 0)
         return NULL;
