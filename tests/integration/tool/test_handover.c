@@ -1332,7 +1332,6 @@ int main(void)
         ts_test(a_node_joins_during_the_failover),
         ts_test(a_clock_slightly_ahead_is_waited_out),
         ts_test(nested_handovers_serve_two_prefixes),
-        ts_test(recipe_for_sentinel),
         ts_test(the_only_replica_is_down),
         ts_test(a_reconnecting_replica_is_awaited),
         ts_test(a_cluster_needs_its_replicas_and_an_address),
@@ -1346,8 +1345,6 @@ int main(void)
         ts_test(a_pause_outlasts_the_failover),
         ts_test(no_pause_with_impatient_sentinels),
         ts_test(a_poll_without_a_majority_is_repeated),
-        ts_test(recipe_for_a_cluster),
-        ts_test(recipe_for_kubernetes),
         ts_test(over_tls),
         ts_test(sentinel_failover_without_a_pause),
         ts_test(the_old_primary_crashes),
@@ -1374,6 +1371,10 @@ int main(void)
         ts_test(cluster_restarts_empty),
         ts_test(cluster_node_starts_alone),
         ts_test(cluster_node_fails_over_when_it_stops),
+        /* These have a time bound, so they run when the fewest others do. */
+        ts_test(recipe_for_sentinel),
+        ts_test(recipe_for_a_cluster),
+        ts_test(recipe_for_kubernetes),
     };
 
     ts_need_server();
