@@ -42,18 +42,26 @@ static int final_verdict(const struct rli_release *m)
     return rli_ballot_failure(b);
 }
 
+/* No open vote can change the verdict, but a repeated release may still make up for a missing quorum. */
+static void finish_unless_retrying(struct rli_release *m, struct rli_actions *out)
+{
+    int status = final_verdict(m);
+
+    if (status != RL_E_NO_QUORUM || !m->retries)
+        finish(m, status, out);
+}
+
 static void judge(struct rli_release *m, struct rli_actions *out)
 {
     const struct rli_ballot *b = &m->ballot;
     uint32_t not_ours = b->other | b->absent, gone = b->yes | not_ours;
-    bool is_decided = !b->open || rli_count(gone | b->open) < m->terms->quorum;
 
     if (is_lost(m, not_ours, false))
         finish(m, RL_LOST, out);
-    else if (b->open && rli_count(gone) >= m->terms->quorum && !is_lost(m, not_ours | b->open, true))
+    else if (!b->open || rli_count(gone | b->open) < m->terms->quorum)
+        finish_unless_retrying(m, out);
+    else if (rli_count(gone) >= m->terms->quorum && !is_lost(m, not_ours | b->open, true))
         finish(m, RL_OK, out); /* whatever the others say */
-    else if (is_decided && !(m->retries && final_verdict(m) == RL_E_NO_QUORUM))
-        finish(m, final_verdict(m), out);
 }
 
 static void start(struct rli_release *m, rli_instant now, struct rli_actions *out)
