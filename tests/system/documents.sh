@@ -117,7 +117,9 @@ END
 run_crontab() {
     rm -f report.log
     sed -E 's/^[A-Z_]+=/export &/; s/^([0-9*][^ ]* +){5}//' "$1" >"$work/lines"
-    sh -e "$work/lines" && sh -e "$work/lines" && [ "$(cat report.log)" = ran ]
+    # Cron sets no LD_LIBRARY_PATH, and mails whatever is printed.
+    { env -u LD_LIBRARY_PATH sh -e "$work/lines" && env -u LD_LIBRARY_PATH sh -e "$work/lines"; } 2>&1 | tee "$work/mail"
+    [ ! -s "$work/mail" ] && [ "$(cat report.log)" = ran ]
 }
 
 run_yaml() {
