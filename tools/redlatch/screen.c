@@ -58,6 +58,8 @@ static void on_leaving(int number)
     sigaddset(&one, number);
     pthread_sigmask(SIG_UNBLOCK, &one, NULL);
     raise(number);
+    if (number != SIGTSTP) /* process 1 does not die of its own signal */
+        _exit(128 + number);
     sigaction(number, &ours, NULL);
     enter();
     errno = kept;

@@ -386,7 +386,28 @@ static void watch_restores_the_terminal(void **state)
     ts_equal(close_terminal(), 0);
 }
 
+/* With SIGHUP ignored, as under nohup, it notices by itself. SIGTERM then races with that. */
+static void watch_ends_with_its_terminal(void **state)
+{
+    (void)state;
+    for (int variant = 0; variant < 3; variant++) {
+        int ends[2];
+
+        open_terminal("sh", "-c", "[ $1 = 0 ] || trap '' HUP; exec \"$0\" status --watch 'none*'", TOOL, variant ? "1" : "0");
+        sees("0 locks");
+        ts_equal(pipe(ends), 0);
+        dup2(ends[0], terminal.tool.child.in); /* hangs up, and leaves end_of a descriptor to close */
+        close(ends[0]);
+        close(ends[1]);
+        if (variant == 2)
+            kill(terminal.tool.child.pid, SIGTERM);
+        int end = end_of(&terminal.tool);
+        ts_check(end == 0 || (variant == 0 && end == -SIGHUP) || (variant == 2 && end == -SIGTERM), "variant %d: %d", variant, end);
+    }
+}
+
 TOOL_MAIN(4, "terminal", ts_test(a_wait_keeps_one_line_current), ts_test(a_grace_period_comes_first),
           ts_test(watch_follows_the_locks), ts_test(watch_is_light_and_says_what_is_missing), ts_test(tables_fit),
           ts_test(findings_and_help_break_between_words), ts_test(a_wait_in_the_background_says_one_line),
-          ts_test(watch_restores_the_terminal), ts_test(a_grace_period_is_found_on_any_shard))
+          ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal),
+          ts_test(a_grace_period_is_found_on_any_shard))
