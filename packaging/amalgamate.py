@@ -16,8 +16,9 @@ import subprocess
 import sys
 import tempfile
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator, NamedTuple
+from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[1]
 LIB = ROOT / "lib"
@@ -63,7 +64,7 @@ class Name(NamedTuple):
 
 def sources() -> list[str]:
     """Paths below lib/, in the order of meson's files."""
-    folders = re.findall(r"^subdir\('(\w+)'\)", read(LIB / "meson.build"), re.MULTILINE)
+    folders: list[str] = re.findall(r"^subdir\('(\w+)'\)", read(LIB / "meson.build"), re.MULTILINE)
     folders.sort(key=lambda folder: folder != "modules")  # Its declarations must come before the features' definitions.
     listed = [f"{f}/{name}" for f in folders for name in re.findall(r"^  '(\w+\.c)',", read(LIB / f / "meson.build"), re.MULTILINE)]
     return [*listed, *CONDITIONAL]

@@ -5,13 +5,15 @@
 
 #include <pthread.h>
 #include <stdint.h>
-#include <sys/syscall.h>
-#include <unistd.h>
+#include <time.h>
 
 static inline uint64_t rli_thread_id(void)
 {
 #ifdef __linux__
-    return (uint64_t)syscall(SYS_gettid);
+    clockid_t cpu_clock = 0; /* The kernel's ABI derives it from the thread's id, and unlike gettid it takes no system call. */
+
+    (void)pthread_getcpuclockid(pthread_self(), &cpu_clock);
+    return (uint32_t)~cpu_clock >> 3;
 #else
     return (uintptr_t)pthread_self();
 #endif

@@ -3,7 +3,7 @@
  * an accepted prefix reads back the same when it is written in quotes. */
 #include "fuzz.h"
 
-#include "../../lib/env/config.h"
+#include "../../lib/config/config.h"
 #include "../../lib/env/url.h"
 
 static void check_error(const rl_read_error *error, size_t size)

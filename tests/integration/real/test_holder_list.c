@@ -250,14 +250,14 @@ static void send_operation(void)
     }
     if (operation->kind == RLI_RENEW) { /* The second lock has no token. */
         const char *second = operation->repeats_key ? KEY : "rl:other";
-        rli_shared.begin_batch(&command, 2, false);
+        rli_type_of(RLI_SHARED)->begin_batch(&command, 2, false);
         rli_command_renew_key(&command, KEY, strlen(KEY));
         rli_command_renew_key(&command, second, strlen(second));
-        rli_shared.begin_batch_arguments(&command);
+        rli_type_of(RLI_SHARED)->begin_batch_arguments(&command);
         rli_command_renew_for(&command, subject.token, subject.token_len, TTL_MS * RLI_MS);
         rli_command_renew_for(&command, "", 0, TTL_MS * RLI_MS * 100);
     } else {
-        rli_shared.build(&command, operation->kind, &subject, TTL_MS * RLI_MS, false);
+        rli_type_of(RLI_SHARED)->build(&command, operation->kind, &subject, TTL_MS * RLI_MS, false);
     }
     redisAppendCommandArgv(connection, command.argc, command.argv, command.length);
 }

@@ -129,7 +129,7 @@ static inline const char *state_path(const ts_server *local, const char *name)
     return path;
 }
 
-#define DROP_IN PACKAGING "/redis-grace-period.conf"
+#define DROP_IN (PACKAGING "/redis-grace-period.conf")
 
 /* Runs the drop-in's first command with that key as systemd would, with the server's directory for /run, and more arguments. */
 static inline int run_hook(const char *key, const ts_server *local, const char *url, const char *more)

@@ -187,7 +187,7 @@ static void sentinel_failover_coordinated(void **state)
     (void)state;
 
     if (!is_valkey_9())
-        return;
+        skip();
     sentinel(.replicas = 2, .detection_ms = 5000);
     start_witnesses(&witnesses);
     begin();
@@ -890,7 +890,7 @@ static void recipe_for_sentinel(void **state)
 {
     (void)state;
     if (!has_subcommand_acls())
-        return;
+        skip();
     sentinel(.replicas = 2, .password = "data", .sentinel_password = "watch");
     upgrade_by_recipe("redlatch handover  ");
 }
@@ -899,7 +899,7 @@ static void recipe_for_a_cluster(void **state)
 {
     (void)state;
     if (!has_subcommand_acls())
-        return;
+        skip();
     cluster(.replicas = 1, .password = "data");
     upgrade_by_recipe("redlatch handover --from 10.");
 }
@@ -908,7 +908,7 @@ static void recipe_for_kubernetes(void **state)
 {
     (void)state;
     if (!has_subcommand_acls())
-        return;
+        skip();
     sentinel(.replicas = 1, .detection_ms = 5000, .password = "data", .sentinel_password = "watch");
     upgrade_by_recipe("redlatch handover --from $HOSTNAME");
 }
@@ -1008,7 +1008,7 @@ static void check_names_every_obstacle(void **state)
     (void)state;
 
     if (!has_subcommand_acls())
-        return;
+        skip();
     sentinel(.replicas = 1, .detection_ms = 4900);
     setenv("REDLATCH_URLS", maintenance_url(), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
     ts_command(primary, "ACL SETUSER maintenance -exec -time -del +config|get -client|unpause");
@@ -1094,7 +1094,7 @@ static void a_pause_is_lifted_if_the_replica_lags(void **state)
 {
     (void)state;
     if (!deploy_for_a_pause())
-        return;
+        skip();
     cut_off(primary, replica);
     own_handover("--");
     expect_output(69, "lags by");
@@ -1106,7 +1106,7 @@ static void a_pause_is_lifted_if_the_failover_is_refused(void **state)
 {
     (void)state;
     if (!deploy_for_a_pause())
-        return;
+        skip();
     cut_off(primary, replica);
     start_with_a_lagging_replica();
     ts_command(ts_sentinel_at(d, 0), "ACL SETUSER default -sentinel|failover");
@@ -1121,7 +1121,7 @@ static void a_pause_outlasts_another_failover(void **state)
 {
     (void)state;
     if (!deploy_for_a_pause())
-        return;
+        skip();
     cut_off(primary, replica);
     start_with_a_lagging_replica();
     int64_t begun = ts_mono_ms();
@@ -1136,7 +1136,7 @@ static void no_pause_with_impatient_sentinels(void **state)
 {
     (void)state;
     if (!deploy_for_a_pause())
-        return;
+        skip();
     ts_command(ts_sentinel_at(d, 2), "SENTINEL SET " TS_SERVICE " down-after-milliseconds 4999");
     own_handover("--");
     expect_output(78, "down-after-milliseconds 4999");
@@ -1148,7 +1148,7 @@ static void a_pause_outlasts_the_failover(void **state)
 {
     (void)state;
     if (!deploy_for_a_pause())
-        return;
+        skip();
     own_handover("--");
     expect_output(0, "was skipped");
     ts_check(was_paused(primary), "there was no pause");
@@ -1292,7 +1292,7 @@ static void cluster_node_fails_over_when_it_stops(void **state)
 {
     (void)state;
     if (!is_valkey_9())
-        return;
+        skip();
     cluster(.replicas = 1, .args = (const char *[]){"--save", "3600", "1", "--shutdown-on-sigterm", "failover", NULL});
     ts_equal(pre_stop(primary), 0);
     ts_server_term(primary);

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 # The one file of the release archive: the example that vendors it, its warnings, its global names, and the size of the README's program.
 #
-# usage: run.sh [--all]    --all optimizes with both compilers and TLS, too. Prints a line beginning with "ok: " for each thing that works.
+# usage: run.sh [--ci]    --ci omits the optimized builds with TLS. Prints a line beginning with "ok: " for each thing that works.
 # CPPFLAGS and LDFLAGS may name another hiredis.
 set -euo pipefail
 root=$(realpath "$(dirname "$0")/../../..")
@@ -10,7 +10,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 strict=(-Wall -Wextra -Werror -Wredundant-decls) # The last finds a variable that two sources define.
-without_modules=(-DRL_WITH_{SENTINEL,CLUSTER,SHARED,MULTI,OWNERS}=0)
+without_modules=(-DRL_WITH_{SENTINEL,CLUSTER,SHARED,MULTI,OWNERS}'=0')
 read -ra other_hiredis <<<"${CPPFLAGS:-} ${LDFLAGS:-}"
 
 fail() {
@@ -50,7 +50,7 @@ echo "ok: with all modules it has $bytes bytes of text"
 everything=("${strict[@]}" "${other_hiredis[@]}" -DRL_WITH_TLS=1 -DRL_WITH_EVENT=1 examples/outside/outside_loop.c amalgamation/redlatch.c
     -Iamalgamation -lhiredis -lssl -lcrypto -levent_core -pthread -o on_libevent)
 builds=('clang -O0 -std=c11')
-[ "${1:-}" != --all ] || builds+=('clang -Os' 'clang -O2 -DNDEBUG' 'gcc -Os -DNDEBUG' 'gcc -O2 -std=c11')
+[ "${1:-}" = --ci ] || builds+=('clang -Os' 'clang -O2 -DNDEBUG' 'gcc -Os -DNDEBUG' 'gcc -O2 -std=c11')
 for build in "${builds[@]}"; do
     $build "${everything[@]}"
     "$root/tests/system/takes_a_lock.sh" ./on_libevent
