@@ -14,7 +14,7 @@
 #   conf      a config file for redis-server
 #   yaml      a Kubernetes hook; its shell command must parse (test_handover.c runs such a failover)
 #   text      not run
-# The ports 6379 to 6381 stand for three servers, and 6390 for one with TLS.
+# The ports 6379 to 6381 stand for three servers, and 6390 for one with TLS. The ID of --id stands for the holder's.
 set -euo pipefail
 shopt -s extglob
 read -ra cc <<<"$1"
@@ -42,7 +42,7 @@ complain() {
 
 # The reader's directory: a copy of the source tree, with the files that the examples mention.
 mkdir "$work/tree" "$work/blocks"
-cp -r meson.build meson_options.txt docs include lib packaging share tools "$work/tree"
+cp -r LICENSE meson.build meson_options.txt docs include lib packaging share tools "$work/tree"
 mv "$SSL_CERT_FILE" "$work/tree/ca.crt"
 unset SSL_CERT_FILE
 printf '#!/bin/sh\necho ran >>report.log\n' >"$work/tree/report.sh"
@@ -59,11 +59,13 @@ export PREFIX=$work/prefix REDIS_PORT=${SERVER_URLS[0]##*:} REDLATCH_URLS=${SERV
 export -f apt-get redis-cli packages_missing package_there
 
 # extract DOCUMENT: writes its code blocks to blocks/LINE.LANGUAGE, with the ports of our servers and our prefix.
+# Optimizing the one-file build takes half a minute, and is left to amalgamation/run.sh.
 # The flags of the compiler command that applies to a block go to blocks/.LINE.LANGUAGE.
 extract() {
     rm -f "$work"/blocks/* "$work"/blocks/.[0-9]*
     sed -E "s/:6379\b/:$REDIS_PORT/g; s/:6380\b/:${SERVER_URLS[1]##*:}/g; s/:6381\b/:${SERVER_URLS[2]##*:}/g
-        s/:6390\b/:${SERVER_URLS[3]##*:}/g; s|[$]HOME/[.]local|$PREFIX|g" "$1" | awk -v directory="$work/blocks" '
+        s/:6390\b/:${SERVER_URLS[3]##*:}/g; s|[$]HOME/[.]local|$PREFIX|g; s/^cc -Os /cc -O0 /
+        s/--id ID /--id ${holder_id-} /" "$1" | awk -v directory="$work/blocks" '
         match($0, /(^|`)cc [a-z]+[.]c [^`]*/) { flags = substr($0, RSTART, RLENGTH); sub(/^`?cc [a-z]+[.]c (-o [a-z]+ )?/, "", flags) }
         /^ *```c$/ { pending[++blocks] = sprintf("%s/.%04d.c", directory, NR) }
         flags { for (; blocks; blocks--) print flags > pending[blocks] }
@@ -172,6 +174,7 @@ holder_start() {
     holder=$!
     server_pids+=("$holder")
     read -r -t 60 <"$work/held" || complain 'there is no lock to look at'
+    holder_id=$(redlatch status --json invoice-42 | sed -E 's/"servers".*//; s/.*"id": ?"([0-9a-f]+)".*/\1/')
 }
 
 holder_wait() {
