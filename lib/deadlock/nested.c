@@ -241,7 +241,7 @@ static int prepare(struct rli_acquisition *acquisition, const rl_request *reques
     acquisition->is_local = verdict.hold != NULL;
     acquisition->status = verdict.status;
     if (verdict.hold) {
-        size_t length;
+        size_t length = 0;
         const char *name = rl_lock_name(verdict.hold->lock, &length);
         rli_print_name(acquisition->held, sizeof acquisition->held, name, length);
     }

@@ -72,7 +72,7 @@ rl_log_record *rli_note_add(rl_lock *lock, enum rl_log_kind kind, rli_instant no
     rl_log_record *record = rli_log_add(lock->env, kind, now);
     struct rli_trace *trace = rli_lock_trace(lock);
     const char *name;
-    size_t length;
+    size_t length = 0;
 
     if (!record)
         return NULL;

@@ -35,7 +35,7 @@ static bool read_number(const char *text, const char *field, int64_t *ret)
 
 static bool has_value(const char *text, const char *field, const char *word)
 {
-    const char *value;
+    const char *value = "";
 
     return rli_field(text, field, &value) == strlen(word) && memcmp(value, word, strlen(word)) == 0;
 }

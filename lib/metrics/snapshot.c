@@ -46,7 +46,7 @@ static void take_elections(struct rl_stats *stats, const struct rli_elections *e
     uint32_t i = 0;
 
     for (rl_election *e = elections ? elections->all : NULL; e && i < RLI_SHOWN_ELECTIONS; e = e->next, i++) {
-        size_t length;
+        size_t length = 0;
         const char *name = rl_lock_name(e->wanted, &length);
         rli_election_stats(e, &stats->election[i].values, now);
         rli_print_name(stats->election[i].name, sizeof stats->election[i].name, name, length);

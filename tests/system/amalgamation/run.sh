@@ -50,7 +50,7 @@ echo "ok: with all modules it has $bytes bytes of text"
 everything=("${strict[@]}" "${other_hiredis[@]}" -DRL_WITH_TLS=1 -DRL_WITH_EVENT=1 examples/outside/outside_loop.c amalgamation/redlatch.c
     -Iamalgamation -lhiredis -lssl -lcrypto -levent_core -pthread -o on_libevent)
 builds=('clang -O0 -std=c11')
-[ "${1:-}" = --ci ] || builds+=('clang -Os' 'clang -O2 -DNDEBUG' 'gcc -Os -DNDEBUG' 'gcc -O2 -std=c11')
+[ "${1:-}" = --ci ] || builds+=('clang -Os' 'clang -O2 -DNDEBUG' 'gcc -Os -DNDEBUG' 'gcc -O2 -std=c11' 'gcc -O2' 'gcc -O3')
 for build in "${builds[@]}"; do
     $build "${everything[@]}"
     "$root/tests/system/takes_a_lock.sh" ./on_libevent
