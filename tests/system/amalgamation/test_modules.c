@@ -72,6 +72,7 @@ static void urls_need_their_topology(void **state)
     (void)state;
     check_refusal(status_of_url("redis+sentinel", "/service"), RL_WITH_SENTINEL);
     check_refusal(status_of_url("redis+cluster", ""), RL_WITH_CLUSTER);
+    check_refusal_at(__LINE__, status_of_url("rediss", ""), false, "RL_WITH_TLS");
 }
 
 static int released(int status, rl_lock **lock)
