@@ -155,7 +155,8 @@ def amalgamation() -> str:
             part = "".join(re.findall(r'^#include "\w+/.*\n', part, re.MULTILINE)) + f"#if {CONDITIONAL[path]}\n{part}#endif\n"
         parts.append(with_headers(part, seen))
     parts.append(with_headers(script_table(), seen))
-    return "\n".join(parts).replace("#include <hiredis.h>", HIREDIS)
+    whole = "\n".join(parts).replace("#include <hiredis.h>", HIREDIS)
+    return whole.replace("\nstatic inline ", "\nRLI_INTERNAL inline ")  # Outside a header, clang warns of an unused one.
 
 
 def main(arguments: list[str]) -> None:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
 # The library as one file. The suite `smallest` runs on the build without modules, and `each_module` leaves out one at a time.
+if get_option('optimization') != '1' # Only the builds of tests/run.sh run these, and others would compile them for nothing.
+  subdir_done()
+endif
 amalgamation = custom_target(
   'amalgamation',
   output: 'redlatch.c',

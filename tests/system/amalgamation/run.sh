@@ -57,7 +57,7 @@ for build in "${builds[@]}"; do
     echo "ok: $build, with TLS and libevent"
 done
 for compiler in gcc clang; do
-    for flags in "${without_modules[*]}" '-DRL_WITH_TLS=1 -DRL_WITH_EVENT=1'; do
+    for flags in "-DNDEBUG ${without_modules[*]}" '-DRL_WITH_TLS=1 -DRL_WITH_EVENT=1'; do
         # shellcheck disable=SC2086 # several flags
         $compiler -fsyntax-only "${strict[@]}" ${CPPFLAGS:-} $flags amalgamation/redlatch.c
     done
