@@ -11,6 +11,8 @@ done
 failed=
 files=$(find include lib tests examples bench tools -name '*.[ch]' -o -name '*.[ch]pp')
 [ -n "$files" ] || { echo 'no sources to check'; exit 1; }
+# shellcheck disable=SC2086 # many files
+! "$tool" --dry-run -Werror $files 2>/dev/null || exit 0
 for file in $files; do
     "$tool" --dry-run -Werror "$file" 2>/dev/null || failed="$failed $file"
 done

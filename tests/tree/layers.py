@@ -112,7 +112,8 @@ def problems(order, files, includes, calls, core=CORE):
 def self_test():
     core = ["core", "conn", "api"]
     order, files = [*core, "election", "modules"], ["core/a.c", "core/b.c", "conn/node.c", "api/c.c"]
-    includes, calls = {("api/c.c", "conn/node.h"), ("core/a.c", "core/b.h")}, {("core/a.c", "core/b.c"), ("api/c.c", "modules/table.c")}
+    includes = {("api/c.c", "conn/node.h"), ("core/a.c", "core/b.h")}
+    calls = {("core/a.c", "core/b.c"), ("api/c.c", "modules/table.c")}
     planted = [
         ("of a later folder", set(), {("api/c.c", "election/elect.c")}),
         ("of a later folder", {("core/a.c", "conn/node.h")}, set()),

@@ -31,17 +31,15 @@ cd "$code"
 
 # rule TEXT REGEX NAMES: no file of lib/ may match REGEX, except those whose name begins with one of NAMES (words, may be empty).
 rule() {
-    for file in $sources; do
-        allowed=no
-        for name in $3; do
-            case $(basename "$file") in "$name".* | "$name"_*) allowed=yes ;; esac
-        done
-        [ "$allowed" = no ] || continue
-        if hits=$(grep -nE "$2" "$file"); then
-            printf '%s: %s\n%s\n' "$file" "$1" "$hits"
-            failed=1
-        fi
+    except=
+    for name in $3; do
+        except="$except --exclude=$name.* --exclude=${name}_*"
     done
+    # shellcheck disable=SC2086 # several options, or none
+    if hits=$(grep -rnE "$2" $except lib); then
+        printf '%s\n%s\n' "$1" "$hits"
+        failed=1
+    fi
 }
 
 include='^[[:space:]]*#[[:space:]]*include[[:space:]]*[<"]'

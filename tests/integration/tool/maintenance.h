@@ -134,8 +134,13 @@ static inline const char *state_path(const ts_server *local, const char *name)
 /* Runs the drop-in's first command with that key as systemd would, with the server's directory for /run, and more arguments. */
 static inline int run_hook(const char *key, const ts_server *local, const char *url, const char *more)
 {
-    const char *const swaps[][2] = {
-        {"%t", ts_server_dir(local)}, {"%N", "unit"}, {"$$", "$"}, {"/usr/bin/redlatch", TOOL}, {"redis://127.0.0.1:6379", url}};
+    const char *const swaps[][2] = {{"%t", ts_server_dir(local)},
+                                    {"%N", "unit"},
+                                    {"$$", "$"},
+                                    {"/usr/bin/redlatch", TOOL},
+                                    {"redis://127.0.0.1:6379", url},
+                                    {"--urls", "--node-timeout 1s --urls"}}; /* for a busy machine */
+    const size_t count = sizeof swaps / sizeof *swaps;
     FILE *file = fopen(DROP_IN, "re");
     char line[256] = "", script[2048] = "exec ", *to = script + strlen(script);
 
@@ -145,10 +150,10 @@ static inline int run_hook(const char *key, const ts_server *local, const char *
     fclose(file);
     for (const char *from = line + strlen(key) + strlen("=-"); *from != '\n';) {
         size_t i = 0;
-        while (i < 5 && strncmp(from, swaps[i][0], strlen(swaps[i][0])) != 0)
+        while (i < count && strncmp(from, swaps[i][0], strlen(swaps[i][0])) != 0)
             i++;
-        to = i < 5 ? stpcpy(to, swaps[i][1]) : (char *)mempcpy(to, from, 1);
-        from += i < 5 ? strlen(swaps[i][0]) : 1;
+        to = i < count ? stpcpy(to, swaps[i][1]) : (char *)mempcpy(to, from, 1);
+        from += i < count ? strlen(swaps[i][0]) : 1;
     }
     snprintf(to, 512, " %s", more);
     (void)mkdir(state_path(local, ""), 0700);

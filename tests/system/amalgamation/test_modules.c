@@ -111,7 +111,7 @@ static void requests_need_their_module(void **state)
     check_refusal(rl_find_waits(client, "job", 3, wait_found, NULL, NULL), RL_WITH_OWNERS);
     check_refusal(rl_lock_import(client, "job", 3, "0123456789abcdef0123456789abcdef/r", 0, &lock), RL_WITH_SHARED);
     rl_lock_free(lock);
-    if (!RL_WITH_SHARED && !RL_WITH_MULTI && !RL_WITH_OWNERS)
+    if (RL_WITH_SHARED + RL_WITH_MULTI + RL_WITH_OWNERS == 0)
         ts_equal(ts_proxy_seen(proxy).connections, 0);
     ts_equal(released(rl_acquire_all(client, names, NULL, 1, &plain, NULL, &lock), &lock), RL_OK); /* One name is a plain lock. */
     ts_equal(ts_proxy_seen(proxy).connections, 1);
