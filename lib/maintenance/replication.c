@@ -43,6 +43,7 @@ static bool has_value(const char *text, const char *field, const char *word)
 bool rli_info_read(struct rli_server_info *info, const char *text)
 {
     const char *unused;
+    int64_t errors;
 
     *info = (struct rli_server_info){0};
     info->cluster = has_value(text, "redis_mode", "cluster") || has_value(text, "server_mode", "cluster");
@@ -51,6 +52,7 @@ bool rli_info_read(struct rli_server_info *info, const char *text)
     info->linked = has_value(text, "master_link_status", "up");
     info->writable = !info->primary && !has_value(text, "slave_read_only", "1");
     info->has_evicted = !has_value(text, "evicted_keys", "0");
+    info->has_rejected = read_number(text, "unexpected_error_replies", &errors) && errors > 0;
     info->needs_replicas = rli_field(text, "min_slaves_good_slaves", &unused) > 0;
     (void)read_number(text, "uptime_in_seconds", &info->uptime_s);
     (void)read_number(text, "aof_current_size", &info->aof_size);
@@ -84,6 +86,8 @@ const char *rli_member_flaw(const struct rli_group *group, const struct rli_memb
         return "accepts writes as a replica; set replica-read-only to yes";
     if (member->info.has_evicted && member != group->members)
         return "has evicted keys, perhaps locks; turn eviction off, and restart it without its data";
+    if (member->info.has_rejected && member != group->members)
+        return "has rejected replicated commands (unexpected_error_replies); see its log, and restart it without its data";
     return NULL;
 }
 

@@ -18,6 +18,7 @@ struct rli_server_info {
     bool primary, has_replicas, cluster;
     bool linked;         /* It is a replica whose link to its primary is up. */
     bool writable;       /* It is a replica that accepts writes, which do not move its offset. */
+    bool has_rejected;   /* It has answered a replicated command with an error, which moves its offset all the same. */
     bool has_evicted;    /* A replica's evictions do not move its offset either. */
     bool needs_replicas; /* It has min-replicas-to-write. */
 };

@@ -45,6 +45,7 @@ static bool read_offset(struct shard *shard, const struct rli_primary *member, i
     *ret = strtoll(shard_info(shard, "master_repl_offset"), NULL, 10);
     if (strncmp(shard_info(shard, "master_replid"), shard->survey.group.replid, RLI_ID - 1) == 0)
         return true;
+    shard->history_changed = true;
     shard_object(shard, EXIT_UNAVAILABLE, "the replication id of %s has just changed", address_text(member, name));
     return false;
 }
@@ -75,15 +76,21 @@ static bool await_candidates(struct shard *shard, int64_t until)
     return true;
 }
 
-static bool another_is_under_way(struct shard *shard)
+/* Without a majority of the Sentinels no lock is renewed anyway, so doubt costs nothing then. */
+static bool another_may_be_under_way(struct shard *shard)
 {
+    uint32_t answers = 0;
+
     for (uint32_t i = 0; i < shard->m.url->host_count; i++) {
         struct rli_primary sentinel = shard_sentinel(shard, i);
 
-        if (ask(shard, RLI_TO_SENTINEL, &sentinel, "SENTINEL", "MASTER", shard->m.url->service) && shows_failover(shard))
+        if (!ask(shard, RLI_TO_SENTINEL, &sentinel, "SENTINEL", "MASTER", shard->m.url->service))
+            continue;
+        if (shows_failover(shard))
             return true;
+        answers++;
     }
-    return false;
+    return shard->history_changed || answers <= (shard->m.url->sentinels ? 0 : shard->m.url->host_count / 2);
 }
 
 /* Once a replica may be promoted, the old primary would lose every write that it acknowledges, so the pause must run out. */
@@ -103,7 +110,7 @@ static enum failover_result pause_and_fail_over(struct shard *shard)
     }
     if (result == FAILOVER_STARTED)
         return result;
-    if (result == FAILOVER_REFUSED && !another_is_under_way(shard)) {
+    if (result == FAILOVER_REFUSED && !another_may_be_under_way(shard)) {
         if (ask(shard, RLI_TO_MEMBER, shard_primary(shard), "CLIENT", "UNPAUSE"))
             return FAILOVER_REFUSED;
         shard_object_why(&shard->m);

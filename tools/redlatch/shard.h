@@ -23,6 +23,8 @@ struct shard {
     struct rli_primary sentinel;      /* This one is to lead the failover. */
     bool coordinated;
     int64_t pause_ms;
+
+    bool history_changed; /* A member has got another replication id during the pause, as a promoted one does. */
 };
 
 /* ask(shard, RLI_TO_MEMBER, address, "GET", key) leaves the reply in shard->last, or the reason in shard->m.why. */

@@ -400,6 +400,23 @@ static void a_replica_evicts_locks(void **state)
     expect_not_skipped("has evicted keys");
 }
 
+/* The replica cannot select the database, so it flushes that of the locks. */
+static void a_replica_has_fewer_databases(void **state)
+{
+    (void)state;
+    primary = ts_server_start((const char *[]){"--repl-diskless-sync-delay", "0", NULL});
+    replica = ts_server_start((const char *[]){"--databases", "2", NULL});
+    follow(replica, primary);
+    use_servers(ts_server_url(primary));
+    (void)hold("{b}late");
+    ts_command(primary, "EVAL redis.call('select',5)redis.call('flushdb') 0");
+    begin_listed(replica, primary);
+    ts_check(!ts_exists(replica, "rl:{b}late"), "the replica still has the lock");
+    fail_over_plain();
+    ts_set_px(replica, CANARY, "lost", 0); /* No client shall take the empty server for a new one. */
+    expect_not_skipped("unexpected_error_replies");
+}
+
 static void an_unnoticed_crash_before_the_failover(void **state)
 {
     (void)state;
@@ -1117,6 +1134,13 @@ static void a_pause_is_lifted_if_the_failover_is_refused(void **state)
     ts_in_time(status == 77, "the replica took too long to catch up: %s", handover.text);
 }
 
+static void expect_a_lasting_pause(void)
+{
+    await_text(&handover, "stays paused");
+    ts_equal(end_of(&handover), 1);
+    ts_equal(calls_of(primary, "client|unpause"), 0);
+}
+
 static void a_pause_outlasts_another_failover(void **state)
 {
     (void)state;
@@ -1127,9 +1151,35 @@ static void a_pause_outlasts_another_failover(void **state)
     int64_t begun = ts_mono_ms();
     ts_failover_begin(d, primary, NULL);
     ts_took(ts_mono_ms() - begun, 0, 1500);
-    await_text(&handover, "stays paused");
-    ts_equal(end_of(&handover), 1);
-    ts_equal(calls_of(primary, "client|unpause"), 0);
+    expect_a_lasting_pause();
+}
+
+/* A Sentinel that the URL does not list may be leading the failover. */
+static void a_pause_outlasts_an_unannounced_promotion(void **state)
+{
+    (void)state;
+    if (!deploy_for_a_pause())
+        skip();
+    cut_off(primary, replica);
+    start_with_a_lagging_replica();
+    int64_t begun = ts_mono_ms();
+    ts_command(replica, "REPLICAOF NO ONE");
+    ts_took(ts_mono_ms() - begun, 0, 1500);
+    expect_a_lasting_pause();
+}
+
+static void a_pause_outlasts_silent_sentinels(void **state)
+{
+    (void)state;
+    if (!deploy_for_a_pause())
+        skip();
+    cut_off(primary, replica);
+    start_with_a_lagging_replica();
+    int64_t begun = ts_mono_ms();
+    for (int i = 0; i < 2; i++)
+        ts_server_kill(ts_sentinel_at(d, i));
+    ts_took(ts_mono_ms() - begun, 0, 1500);
+    expect_a_lasting_pause();
 }
 
 static void no_pause_with_impatient_sentinels(void **state)
@@ -1326,6 +1376,7 @@ int main(void)
         ts_test(the_old_primary_becomes_a_writable_replica),
         ts_test(a_writable_replica_is_promoted),
         ts_test(a_replica_evicts_locks),
+        ts_test(a_replica_has_fewer_databases),
         ts_test(an_unnoticed_crash_before_the_failover),
         ts_test(an_unnoticed_failover_before_this_one),
         ts_test(a_failover_is_already_under_way),
@@ -1342,6 +1393,8 @@ int main(void)
         ts_test(a_pause_is_lifted_if_the_replica_lags),
         ts_test(a_pause_is_lifted_if_the_failover_is_refused),
         ts_test(a_pause_outlasts_another_failover),
+        ts_test(a_pause_outlasts_an_unannounced_promotion),
+        ts_test(a_pause_outlasts_silent_sentinels),
         ts_test(a_pause_outlasts_the_failover),
         ts_test(no_pause_with_impatient_sentinels),
         ts_test(a_poll_without_a_majority_is_repeated),
