@@ -47,6 +47,8 @@ def load():
             unknown = entry.keys() - {"rule", "old", "new", "also", "test", "case", "seed"}
             if name in mutations or unknown or not entry.keys() >= {"rule", "old", "new"}:
                 sys.exit(f"{table.name}: {name} is defined twice, lacks rule, old or new, or has an unknown key")
+            if "test" not in entry and "seed" not in entry:
+                sys.exit(f"{table.name}: {name} needs a test or a seed; with seed = 1, running it prints one that finds it")
             edits = [(edit["old"], edit["new"]) for edit in [entry, *entry.get("also", [])]]
             mutations[name] = Mutation(name, edits, entry.get("test", "sim"), entry.get("case", ""), entry.get("seed", 0))
     if not mutations:
