@@ -229,6 +229,21 @@ static void a_grace_period_comes_first(void **state)
     ts_server_stop(own);
 }
 
+/* The connections stay open throughout, so the tool meets no new handshake by itself. */
+static void watch_notices_the_end_of_a_grace_period(void **state)
+{
+    ts_server *own = server_in_grace();
+    (void)state;
+
+    open_terminal(TOOL, "status", "--urls", ts_server_url(own), "--watch", "none*");
+    sees("Grace period on 1 of 1 server");
+    ts_equal(run_with((const char *[]){TOOL, "trust", "--urls", ts_server_url(own), "--vouch", "--yes", NULL}), 0);
+    sees("q quits\n\n0 locks");
+    type("q");
+    ts_equal(close_terminal(), 0);
+    ts_server_stop(own);
+}
+
 static void a_grace_period_is_found_on_any_shard(void **state)
 {
     ts_deployment *cluster = ts_cluster_start(&(ts_deployment_options){0});
@@ -410,4 +425,4 @@ TOOL_MAIN(4, "terminal", ts_test(a_wait_keeps_one_line_current), ts_test(a_grace
           ts_test(watch_follows_the_locks), ts_test(watch_is_light_and_says_what_is_missing), ts_test(tables_fit),
           ts_test(findings_and_help_break_between_words), ts_test(a_wait_in_the_background_says_one_line),
           ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal),
-          ts_test(a_grace_period_is_found_on_any_shard))
+          ts_test(watch_notices_the_end_of_a_grace_period), ts_test(a_grace_period_is_found_on_any_shard))
