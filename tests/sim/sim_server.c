@@ -183,7 +183,7 @@ static const char *native_command(int server)
     return servers[1].keys.rate_ppm % 3 ? NULL : servers[server].keys.rate_ppm % 2 ? "DELEX" : "DELIFEQ";
 }
 
-static void hello(int conn)
+static void hello(int conn, bool resp3)
 {
     const char *native = native_command(net_conn_server(conn));
     const char *name = native && strcmp(native, "DELIFEQ") == 0 ? "valkey" : "redis";
@@ -194,9 +194,9 @@ static void hello(int conn)
         say(conn, "-ERR unknown command 'HELLO'\r\n");
         return;
     }
-    peers[conn].resp3 = true;
-    snprintf(bytes, sizeof bytes, "%%%d\r\n$6\r\nserver\r\n$%zu\r\n%s\r\n$7\r\nversion\r\n$5\r\n%s\r\n$5\r\nproto\r\n:3\r\n",
-             mode ? 4 : 3, strlen(name), name, native ? "9.0.0" : "7.2.4");
+    peers[conn].resp3 = resp3;
+    snprintf(bytes, sizeof bytes, "%c%d\r\n$6\r\nserver\r\n$%zu\r\n%s\r\n$7\r\nversion\r\n$5\r\n%s\r\n$5\r\nproto\r\n:%d\r\n",
+             resp3 ? '%' : '*', (mode ? 4 : 3) * (resp3 ? 1 : 2), strlen(name), name, native ? "9.0.0" : "7.2.4", resp3 ? 3 : 2);
     if (mode)
         snprintf(bytes + strlen(bytes), sizeof bytes - strlen(bytes), "$4\r\nmode\r\n$%zu\r\n%s\r\n", strlen(mode), mode);
     say(conn, bytes);
@@ -840,7 +840,7 @@ static void command(int conn, int argc, char **argv)
     } else if (strncmp(argv[0], "EVAL", 4) == 0) {
         eval(server, conn, argc, argv);
     } else if (strcmp(argv[0], "HELLO") == 0) {
-        hello(conn);
+        hello(conn, strcmp(argv[1], "3") == 0);
     } else if (strcmp(argv[0], "INFO") == 0) {
         say_info(server, conn);
     } else if (strcmp(argv[0], "TIME") == 0) {
