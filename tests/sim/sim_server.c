@@ -38,7 +38,7 @@ struct peer {               /* of a connection, as the server sees it */
     size_t size;
     bool ended;   /* its end of stream has come, behind what is in `in` */
     bool garbled; /* it was sent what is no reply: nobody reads on */
-    bool resp3;
+    bool said_hello, resp3;
     char channel[64]; /* that it listens to */
 };
 
@@ -194,6 +194,7 @@ static void hello(int conn, bool resp3)
         say(conn, "-ERR unknown command 'HELLO'\r\n");
         return;
     }
+    peers[conn].said_hello = true;
     peers[conn].resp3 = resp3;
     snprintf(bytes, sizeof bytes, "%c%d\r\n$6\r\nserver\r\n$%zu\r\n%s\r\n$7\r\nversion\r\n$5\r\n%s\r\n$5\r\nproto\r\n:%d\r\n",
              resp3 ? '%' : '*', (mode ? 4 : 3) * (resp3 ? 1 : 2), strlen(name), name, native ? "9.0.0" : "7.2.4", resp3 ? 3 : 2);
@@ -611,7 +612,7 @@ static void run_script(struct server *server, int conn, int script, int argc, ch
     int keys = atoi(argv[2]);
     char bytes[256];
 
-    if (is_batch(script, argc, argv) && !peers[conn].resp3)
+    if (is_batch(script, argc, argv) && !peers[conn].said_hello)
         violated("a batch goes to server %d, which has refused HELLO like a proxy", net_conn_server(conn));
     if (nature.clustered && (is_batch(script, argc, argv) || (script == RLI_SCRIPT_RENEW && keys > 1))) {
         net_reply(conn, cross_slot, sizeof cross_slot - 1);
@@ -807,7 +808,7 @@ static void compare_and_delete(int conn, int argc, char **argv)
     const char *native = native_command(number), *value = server_value(number, argv[1], world_now);
     struct answer answer = answer_integer(0);
 
-    if (!native || strcmp(native, argv[0]) != 0 || !peers[conn].resp3)
+    if (!native || strcmp(native, argv[0]) != 0 || !peers[conn].said_hello)
         violated("server %d is sent %s, which its HELLO has not shown", number, argv[0]);
     if (servers[number].keys.rate_ppm / 6 % 4 == 0) {
         answer = answer_text(ERROR, "NOPERM this user has no permissions");
