@@ -71,12 +71,12 @@ lint_c() {
     if [ -e "$work/c/build.ninja" ]; then
         ninja -C "$work/c" build.ninja >/dev/null
     else
-        CC=clang CXX=clang++ meson setup "$work/c" -Doptimization=0 -Dbench=true >/dev/null
+        CC=clang CXX=clang++ meson setup "$work/c" -Doptimization=1 -Dbench=true >/dev/null # the level that has every test
     fi
     # shellcheck disable=SC2016 # expanded by the inner shell
     printf '%s\0' "$@" | xargs -0 -n 1 -P "$(nproc)" sh -c '
-        said=$(clang-tidy --quiet -p "$0" --extra-arg=-iquote"$PWD/lib" --extra-arg=-I"$PWD/include" --extra-arg=-Xclang --extra-arg=-analyzer-config \
-            --extra-arg=-Xclang --extra-arg=max-nodes="${LINT_MAX_NODES:-225000}" --line-filter="[{\"name\":\"$1\"}]" "$1" 2>&1) || { echo "$said"; exit 1; }' "$work/c"
+        said=$(clang-tidy --quiet -p "$0" --extra-arg=-iquote"$PWD/lib" --extra-arg=-I"$PWD/include" --extra-arg=-O0 \
+            --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes="${LINT_MAX_NODES:-225000}" --line-filter="[{\"name\":\"$1\"}]" "$1" 2>&1) || { echo "$said"; exit 1; }' "$work/c"
 }
 
 lint_shell() {
