@@ -3,6 +3,7 @@
  */
 #include "real.h"
 
+#include <pthread.h>
 #include <unistd.h>
 
 /* The bound that rl_report_free_in_ms may not exceed: the lease on the slowest allowed clock. */
@@ -784,6 +785,39 @@ static void only_the_first_failed_release_waits(void **state)
     ts_proxy_stop(proxy);
 }
 
+static bool is_released_by_a_call(void *client)
+{
+    rl_lock *lock;
+
+    if (rl_acquire(client, "other", BRIEF, 0, &lock) == RL_OK)
+        rl_lock_free(lock);
+    return is_released(NULL);
+}
+
+static void without_a_thread_later_calls_deliver_a_release(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(P1);
+    int threads = ts_thread_count();
+    pthread_attr_t usual, too_large;
+
+    (void)state;
+    ts_equal(pthread_getattr_default_np(&usual), 0);
+    ts_equal(pthread_attr_init(&too_large), 0);
+    ts_equal(pthread_attr_setstacksize(&too_large, SIZE_MAX / 4), 0);
+    ts_equal(pthread_setattr_default_np(&too_large), 0);
+    rl_client *client = fail_to_release(proxy, READ_ONLY);
+
+    ts_equal(pthread_setattr_default_np(&usual), 0);
+    ts_check(ts_thread_count() <= threads, "a thread has started");
+    assert_true(ts_exists(P1, "rl:k"));
+    ts_proxy_clear(proxy);
+    ts_check(ts_eventually(LONG / 2, is_released_by_a_call, client), "the release was not sent again");
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+    pthread_attr_destroy(&too_large);
+    pthread_attr_destroy(&usual);
+}
+
 static void a_client_ends_with_a_release_pending(void **state)
 {
     (void)state;
@@ -859,6 +893,7 @@ int main(void)
         REAL_TEST(a_release_is_repeated_within_the_call),
         REAL_TEST(a_failed_release_needs_no_further_call),
         REAL_TEST(only_the_first_failed_release_waits),
+        REAL_TEST(without_a_thread_later_calls_deliver_a_release),
         REAL_TEST(a_client_ends_with_a_release_pending),
         REAL_TEST(a_child_leaves_a_pending_release_to_its_parent),
     };
