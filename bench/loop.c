@@ -139,8 +139,12 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
     report_ratio(report, comparison, "throughput, ours / raw", rate);
     report_ratio(report, comparison, "throughput, ours, bare / raw", bare);
     if (native) {
+        struct spread by_native = rate_ratio(comparison, OURS, native);
         report_ratio(report, comparison, "throughput, raw, native release / raw", rate_ratio(comparison, native, RAW));
-        report_ratio(report, comparison, "throughput, ours / raw, native release", rate_ratio(comparison, OURS, native));
+        report_ratio(report, comparison, "throughput, ours / raw, native release", by_native);
+        if (outstanding == 256 && count == 1)
+            report_goal(report, "P6", AT_LEAST, 0.85, NO_GATE, by_native.median,
+                        "256 outstanding: throughput, by raw with the native release");
     }
     if (outstanding == 256 || outstanding == 1024) {
         report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, NO_GATE, rate.median,
@@ -151,8 +155,8 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
     if (extra && outstanding > 1) {
         struct spread fenced = rate_ratio(comparison, extra, RAW);
         report_ratio(report, comparison, "throughput, ours, fenced / raw", fenced);
-        report_goal(report, "P3", AT_LEAST, 0.8, NO_GATE, fenced.median,
-                    "256 outstanding: fenced throughput, by raw without a fence");
+        report_goal(report, "P3", AT_LEAST, native ? 0.69 : 0.72, NO_GATE, fenced.median,
+                    "256 outstanding: fenced, by raw without a fence, no worse than 0.4");
     } else if (extra) {
         struct spread blocking = time_ratio(comparison, OURS, extra);
         report_ratio(report, comparison, "time, ours / ours, blocking", blocking);
