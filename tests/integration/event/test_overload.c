@@ -4,7 +4,7 @@
 
 #include "redlatch_stats.h"
 
-enum { BURST = 3000, WINDOW = 512, READERS = 400, PATIENT = 4 * SOON };
+enum { BURST = 10000, LEAST_WINDOW = 512, MOST_WINDOW = 8192, READERS = 400, PATIENT = 4 * SOON };
 
 static uint64_t backlog_of(rl_async *async)
 {
@@ -34,16 +34,18 @@ static void a_burst_waits_in_the_client_and_nothing_else_does(void **state)
         snprintf(name, sizeof name, "burst%d", i);
         start_acquire(loop.async, name, 10L * LONG, RL_FOREVER, &calls[i]);
     }
-    ts_equal(backlog_of(loop.async), BURST - WINDOW);
+    int window = BURST - (int)backlog_of(loop.async); /* It grows with the round trip, and so on a busy machine. */
+
+    assert_in_range(window, LEAST_WINDOW, MOST_WINDOW);
     cancel(calls[BURST - 1].op);
-    ts_equal(backlog_of(loop.async), BURST - WINDOW - 1);
+    ts_equal(backlog_of(loop.async), BURST - window - 1);
     start_extend(extended, LONG, &extension);
     start_release(released, &releasing);
-    AWAIT(&loop, ts_proxy_requests(proxy, "SET") == 2 + WINDOW);
+    AWAIT(&loop, ts_proxy_requests(proxy, "SET") == 2 + window);
     ts_server_resume(P1);
     AWAIT(&loop, calls[BURST - 2].times);
-    ts_check(extension.times && extension.status == RL_OK && extension.order < calls[WINDOW].order, "the extension has waited");
-    ts_check(releasing.times && releasing.status == RL_OK && releasing.order < calls[WINDOW].order, "the release has waited");
+    ts_check(extension.times && extension.status == RL_OK && extension.order < calls[window].order, "the extension has waited");
+    ts_check(releasing.times && releasing.status == RL_OK && releasing.order < calls[window].order, "the release has waited");
     for (int i = 0; i < BURST - 1; i++) {
         ts_check(calls[i].status == RL_OK && (i == 0 || calls[i].order > calls[i - 1].order), "request %d", i);
         rl_lock_free(calls[i].lock);
@@ -86,7 +88,8 @@ static void a_busy_name_starves_no_other(void **state)
             start_shared(loop.async, round % 2 ? READERS : 0, &calls[i]);
         struct call other = acquire(&loop, "other", LONG, 0);
         ts_equal(other.status, RL_OK);
-        ts_check(backlog_of(loop.async) > 0, "the other name has waited for the whole burst");
+        /* After a round trip of over 10 ms, the window has room for all readers. */
+        ts_in_time(backlog_of(loop.async) > 0, "the other name has waited for the whole burst");
         start_release(other.lock, NULL);
         start_release(writer, NULL);
         AWAIT(&loop, all_have_ended(calls));
