@@ -802,6 +802,11 @@ static bool comes_to(rl_election *election, int kind, int64_t within_ms)
     return false;
 }
 
+static bool is_just_renewed(void *election)
+{
+    return rl_election_remaining_ms(election) > RENEWED * 5 / 6;
+}
+
 /* The leader goes on; and if it is gone, nobody leads before its lease has ended, though no server knows of it. */
 static void lead_on(int count)
 {
@@ -823,12 +828,16 @@ static void lead_on(int count)
     next = stand(clients[1]);
     ts_check(comes_to(next, RL_ELECTION_LEADER_SEEN, LONG), "it does not see who leads");
     for (int round = 0; round < 2; round++) {
+        ts_in_time(ts_eventually(SOON, is_just_renewed, leader), "round %d: the lease is not renewed", round);
+        since = ts_now_ms();
+        left = rl_election_remaining_ms(leader);
         all_restart(&servers);
-        for (int i = 0; i < count; i++)
-            ts_check(ts_wait_present(servers.at[i], "rl:office", 2 * SOON), "round %d: server %d does not know the leader", round,
-                     i);
-        ts_check(!comes_to(next, RL_ELECTION_LEADING, 0), "both lead");
-        ts_equal(rl_election_check(leader), RL_OK);
+        for (int i = 0; i < count; i++) /* After a slow restart the leader is told to stop. */
+            ts_in_time(ts_wait_present(servers.at[i], "rl:office", 2 * SOON), "round %d: server %d does not know the leader", round,
+                       i);
+        if (comes_to(next, RL_ELECTION_LEADING, 0))
+            ts_check(ts_now_ms() - since >= left && !rl_election_remaining_ms(leader), "both lead");
+        ts_in_time(rl_election_check(leader) == RL_OK, "round %d: %s", round, rl_last_error());
     }
     term = rl_election_term(leader);
     left = rl_election_remaining_ms(leader);
