@@ -11,6 +11,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { TTL_MS = 3600000, HELD = 12, MAX_LIBRARIES = 8, MAX_RUNS = 15, WATCH_MS = 18000 };
 
@@ -73,28 +74,14 @@ static int64_t restart(ts_deployment *d, ts_server *primary)
     return downtime;
 }
 
-static int64_t fail_over(ts_deployment *d, ts_server *primary)
+static int64_t hand_over(ts_deployment *d, ts_server *primary)
 {
-    char command[256];
+    ts_server *replica = ts_replica_of(d, primary, 0);
+    char from[32];
 
-    if (d->cluster)
-        snprintf(command, sizeof command, "redis-cli -p %d cluster failover", ts_server_port(ts_replica_of(d, primary, 0)));
-    else
-        snprintf(command, sizeof command,
-                 "sh -c 'redis-cli -p %d client pause 10000 write && redis-cli -p %d sentinel failover %s'",
-                 ts_server_port(primary), ts_server_port(ts_sentinel_at(d, 0)), TS_SERVICE);
-    run_tool("handover", d->url, command);
-    return 0;
-}
-
-static int64_t coordinate(ts_deployment *d, ts_server *primary)
-{
-    char command[256];
-    (void)primary;
-
-    snprintf(command, sizeof command, "redis-cli -p %d sentinel failover %s coordinated", ts_server_port(ts_sentinel_at(d, 0)),
-             TS_SERVICE);
-    run_tool("handover", d->url, command);
+    snprintf(from, sizeof from, "--from 127.0.0.1:%d", ts_server_port(primary));
+    run_tool("handover", d->url, from);
+    ts_check(strcmp(ts_info(replica, "role"), "master") == 0, "no failover has happened");
     return 0;
 }
 
@@ -106,9 +93,8 @@ static const struct event {
     {"Planned: restart", SINGLE, restart},
     {"Planned: restart behind Sentinel", SENTINEL, restart},
     {"Planned: restart in a cluster", CLUSTER, restart},
-    {"Planned: `CLUSTER FAILOVER`", CLUSTER, fail_over},
-    {"Planned: `CLIENT PAUSE`, `SENTINEL FAILOVER`", SENTINEL, fail_over},
-    {"Planned: Valkey's `COORDINATED`", SENTINEL, coordinate}, /* This must stay last. */
+    {"Planned: `handover` behind Sentinel", SENTINEL, hand_over},
+    {"Planned: `handover` in a cluster", CLUSTER, hand_over},
 };
 
 /* ---- Runs ------------------------------------------------------------------------------------ */
@@ -187,15 +173,6 @@ static int print_cell(struct run runs[][MAX_LIBRARIES], long count, int library)
     return twice;
 }
 
-static bool has_coordinated_failovers(void)
-{
-    ts_server *server = ts_server_start(NULL);
-    bool has = ts_server_is_valkey(server) && strtol(ts_info(server, "valkey_version"), NULL, 10) >= 9;
-
-    ts_server_stop(server);
-    return has;
-}
-
 int main(int argc, char **argv)
 {
     static struct run runs[MAX_RUNS][MAX_LIBRARIES];
@@ -208,8 +185,7 @@ int main(int argc, char **argv)
     }
     tool = argv[2];
     ts_need_server();
-    size_t rows = sizeof events / sizeof *events - !has_coordinated_failovers();
-    for (const struct event *event = events; event < events + rows; event++) {
+    for (const struct event *event = events; event < events + sizeof events / sizeof *events; event++) {
         for (long r = 0; r < count; r++)
             run_event(event, libraries, argv + 3, runs[r]);
         printf("| %s |", event->what);
