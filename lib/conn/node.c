@@ -272,8 +272,7 @@ static void on_subscribe(struct rli_node *node, const struct rli_request *reques
 
 static void on_login(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply, rli_instant now)
 {
-    (void)request;
-    rli_node_logged_in(node, reply);
+    rli_node_logged_in(node, request, reply);
     rli_node_leave_misplaced(node, now);
 }
 
@@ -728,6 +727,7 @@ void rli_node_init(struct rli_node *node, struct rli_env *env, const struct rli_
                               .loading_since = RLI_NEVER,
                               .subscribing.on_reply = on_subscribe,
                               .login.on_reply = on_login,
+                              .login_end.on_reply = on_login,
                               .trust.lineage.on_reply = on_lineage,
                               .trust.enrolment.on_reply = on_enrolment};
     node->introductions[0].on_reply = node->introductions[1].on_reply = on_introduction;

@@ -82,26 +82,47 @@ void rli_node_introduce(struct rli_node *node, rli_instant now)
     }
 }
 
+/* A further command follows AUTH, so that a missing reply is noticed (D26). No ACL can refuse HELLO, but a proxy may not know it. */
 RLI_COLD void rli_node_log_in(struct rli_node *node, rli_instant now)
 {
+    enum { FRAMING = 128 };
+    const struct rli_url *url = node->url;
     struct rli_command command;
 
     if (node->conn.logging_in) /* the answer comes first */
         return;
-    rli_command_words(&command, "AUTH", node->url->user, node->url->password);
-    if (!rli_node_write(node, &command))
+    if (!rli_out_reserve(&node->out, FRAMING + (url->user ? strlen(url->user) : 0) + (url->password ? strlen(url->password) : 0)))
         return; /* with the next request, then */
     node->conn.outdated = false;
     node->conn.logging_in = true;
+    rli_command_words(&command, "AUTH", url->user, url->password);
+    (void)rli_node_write(node, &command);
     rli_node_owed(node, &node->login, now);
+    rli_command_words(&command, node->conn.greeting.version ? "HELLO" : "PING");
+    (void)rli_node_write(node, &command);
+    rli_node_owed(node, &node->login_end, now);
+}
+
+static bool is_reply_to_auth(const struct rli_node *node, const struct rli_reply *reply)
+{
+    if (reply->type != RLI_ERROR)
+        return reply->type == RLI_STATUS && strcmp(reply->text, "OK") == 0;
+    return node->conn.greeting.version || strncmp(reply->text, "WRONGPASS", 9) == 0 || strncmp(reply->text, "ERR", 3) == 0;
 }
 
 /* Refused, the connection goes on as who it was, until nothing is owed. The next one learns why. */
-RLI_COLD void rli_node_logged_in(struct rli_node *node, const struct rli_reply *reply)
+RLI_COLD void rli_node_logged_in(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply)
 {
+    if (request == &node->login) {
+        bool is_missing = !is_reply_to_auth(node, reply);
+
+        node->conn.misplaced |= is_missing || reply->type == RLI_ERROR;
+        rli_out_wipe(&node->out);
+        if (!is_missing)
+            return;
+        (void)rli_queue_pop(&node->owed); /* This was the reply to login_end. */
+    }
     node->conn.logging_in = false;
-    node->conn.misplaced |= reply->type == RLI_ERROR;
-    rli_out_wipe(&node->out);
 }
 
 /* ---- Subscription ---------------------------------------------------------------------------- */

@@ -212,7 +212,7 @@ struct rli_node {
     struct rli_trusted trust;
     char channel[RLI_MAX_CHANNEL + 1]; /* of the connection; "" = it has none */
     struct rli_request subscribing;
-    struct rli_request login;
+    struct rli_request login, login_end;
     struct rli_request native_trial;
     struct rli_request introductions[2];
     bool unwanted;      /* the server has refused those: this client does not try them again */
@@ -308,7 +308,7 @@ void rli_node_note_failure(struct rli_node *node, int outcome, int sys_errno, co
 
 void rli_node_introduce(struct rli_node *node, rli_instant now); /* CLIENT SETINFO, on a new connection */
 void rli_node_log_in(struct rli_node *node, rli_instant now);    /* AUTH with changed credentials */
-void rli_node_logged_in(struct rli_node *node, const struct rli_reply *reply);
+void rli_node_logged_in(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply);
 
 void rli_node_name_channel(struct rli_node *node); /* for a new connection */
 /* The channel on which waiters are woken. NULL: not connected, no RESP3, or SUBSCRIBE was refused. */

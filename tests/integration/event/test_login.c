@@ -62,11 +62,42 @@ static void refused_ones_are_told(void **state)
     loop_end(&loop);
 }
 
+/* Redis 7.2 to 8.8 send no reply to a refused AUTH behind other commands, so each later reply would answer the wrong request. */
+static void a_refused_login_shifts_no_reply(void **state)
+{
+    (void)state;
+    for (uint32_t proxy = 0; proxy < 2; proxy++) {
+        struct call before = {0}, held = {0}, free_one = {0};
+        rl_options options = options_with(SOON, 300);
+        struct loop loop;
+
+        options.proxy = proxy; /* no HELLO */
+        base_start(&loop);
+        loop.async = async_with(&loop, ts_server_url(P1), &options);
+        rl_lock_free(hold_lock(&loop, "held", LONG));
+        start_acquire(loop.async, "before", LONG, 0, &before);
+        ts_equal(rl_async_set_credentials(loop.async, "nobody", "wrong"), RL_OK);
+        start_acquire(loop.async, "held", LONG, 0, &held);
+        start_acquire(loop.async, "free", LONG, 0, &free_one);
+        AWAIT(&loop, before.times && held.times && free_one.times);
+        ts_check(held.status != RL_OK, "a held lock was granted again");
+        ts_equal(held.status, RL_BUSY);
+        ts_equal(before.status, RL_OK);
+        ts_equal(free_one.status, RL_OK);
+        rl_lock_free(before.lock);
+        rl_lock_free(free_one.lock);
+        AWAIT(&loop, acquire(&loop, "held", LONG, 0).status == RL_E_AUTH);
+        loop_end(&loop);
+        ts_command(P1, "FLUSHALL");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(tokens_that_expire),
         REAL_TEST(refused_ones_are_told),
+        REAL_TEST(a_refused_login_shifts_no_reply),
     };
     return REAL_RUN("login", tests);
 }

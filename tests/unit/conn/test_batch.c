@@ -88,8 +88,46 @@ static void no_request_changes_its_place(void **state)
     rli_node_log_in(&alone.node, fake.now);
     release("e");
     seal();
-    expect_sent("EVALSHA #release 2 a b t t", SET("a"), RELEASE("c"), RELEASE("d"), "AUTH u p", RELEASE("e"));
+    expect_sent("EVALSHA #release 2 a b t t", SET("a"), RELEASE("c"), RELEASE("d"), "AUTH u p", "HELLO", RELEASE("e"));
     end();
+}
+
+/* D26. Whatever becomes of the reply to AUTH, the requests behind it get their own. */
+static void a_login_shifts_no_reply(void **state)
+{
+    static char password[] = "p";
+    static const struct {
+        int version;
+        bool is_refused;
+        const char *replies;
+    } cases[] = {
+        {808, false, "+OK\r\n*2\r\n+server\r\n+redis\r\n"},
+        {808, true, "*2\r\n+server\r\n+redis\r\n"},
+        {808, true, "-DENIED by a module\r\n*2\r\n+server\r\n+redis\r\n"},
+        {0, false, "+OK\r\n-NOPERM no ping\r\n"},
+        {0, true, "+PONG\r\n"},
+        {0, true, "-NOPERM no ping\r\n"},
+        {0, true, "-WRONGPASS invalid\r\n+PONG\r\n"},
+        {0, true, "-ERR invalid password\r\n+PONG\r\n"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        begin_ready();
+        alone.node.conn.greeting.version = cases[i].version;
+        alone.url.password = password;
+        rli_node_log_in(&alone.node, fake.now);
+        ask(RLI_SET, "held", 250 * MS);
+        ask(RLI_SET, "free", 250 * MS);
+        seal();
+        expect_sent("AUTH p", cases[i].version ? "HELLO" : "PING", SET("held"), SET("free"));
+        receive(cases[i].replies);
+        assert_int_equal(alone.node.conn.misplaced, cases[i].is_refused);
+        assert_false(alone.node.conn.logging_in);
+        receive("$-1\r\n+OK\r\n");
+        expect_log("held:nil free:+OK");
+        end();
+    }
 }
 
 static void a_batch_has_a_limit(void **state)
@@ -240,6 +278,7 @@ int main(void)
         cmocka_unit_test(a_reply_before_the_whole_call_is_refused),
         cmocka_unit_test(sent_bytes_are_not_merged),
         cmocka_unit_test(no_request_changes_its_place),
+        cmocka_unit_test(a_login_shifts_no_reply),
         cmocka_unit_test(a_batch_has_a_limit),
         cmocka_unit_test(what_a_batch_leaves_open_is_sent_by_itself),
         cmocka_unit_test(a_server_with_slots_gets_no_second_batch),
