@@ -167,16 +167,18 @@ static void too_many_grant_nothing(bool cluster)
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinels = 4});
     rl_report *report = new_report();
     vouch_for(d->url, NULL);
+    ts_await_sentinels(d); /* Until then none has a vote. */
     RESOLVE_TO(port_of_sentinel(d, 0));
     for (int i = 0; i < 10; i++) {
         rl_client *client = strict_client(url_by_name("?sentinels=3"), SOON); /* It waits half of that for the fourth answer. */
+        if (i == 0)
+            assert_string_equal(ts_command(ts_sentinel_at(d, 3), "CLIENT PAUSE 300"), "OK"); /* So it answers after the majority. */
         ts_equal(refused(client, "x", LONG, 0, report), RL_E_NO_QUORUM);
         ts_check(strstr(said(report, 0).text, "4 Sentinels answered, but the URL says sentinels=3") != NULL, "%s",
                  said(report, 0).text);
         rl_client_free(client);
     }
     rl_report_free(report);
-    ts_await_sentinels(d);
     expect_first_try(url_by_name("?sentinels=4"));
     ts_server_kill(ts_sentinel_at(d, 3));
     expect_first_try(url_by_name("?sentinels=3"));
