@@ -51,7 +51,7 @@ static void a_later_term_is_like_the_first(void **state)
     const char *show = "echo \"<$(cut -d ' ' -f 5 /proc/$$/stat) $(grep SigIgn /proc/$$/status) $(ls /proc/self/fd | wc -l)>\"; "
                        "exec sleep 600";
     struct tool tool = start_program(
-        "bash", "-c", "trap '' USR1; exec \"$0\" elect --urls-file <(echo $REDLATCH_URLS) -t 3s -c later \"$1\"", TOOL, show);
+        "bash", "-c", "trap '' USR1; exec \"$0\" elect --urls-file <(echo $REDLATCH_URLS) -t 9s -c later \"$1\"", TOOL, show);
     char first[200];
 
     await_text(&tool, ">\n");
