@@ -144,13 +144,13 @@ def main():
     if len(sys.argv) > 2 or not re.fullmatch(r"\d+", rounds := (sys.argv + ["30"])[1]):
         sys.exit(__doc__.strip())
     print(f"{rounds} times each; lease 2 s; load of the machine: {os.getloadavg()[0]:.1f}\n")
-    print("| | the leader gives up: median, longest | it is killed: median, longest |\n|---|---|---|")
+    print("| Implementation | Leader resigns: median | maximum | Leader is killed: median | maximum |\n|---|---|---|---|---|")
     for peer in PEERS:
         try:
             peer.check()
-            print("| {} | {:.1f} ms, {:.1f} ms | {:.0f} ms, {:.0f} ms |".format(peer.name, *measure(peer, int(rounds))), flush=True)
+            print("| {} | {:.1f} ms | {:.1f} ms | {:.0f} ms | {:.0f} ms |".format(peer.name, *measure(peer, int(rounds))), flush=True)
         except Missing as reason:
-            print(f"| {peer.name} | skipped: {reason} | |", flush=True)
+            print(f"| {peer.name} | skipped: {reason} | | | |", flush=True)
 
 
 if __name__ == "__main__":

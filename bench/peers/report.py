@@ -23,7 +23,8 @@ CHART = ROOT / "docs" / "peers.svg"
 PANELS = {
     "Cycle": "Cycle time (redlatch = 1)",
     "Time per lock, 256 concurrent": "Time per lock, 256 concurrent (redlatch = 1)",
-    "Hand-off latency (ms)": "Hand-off latency, 16 waiters (ms)",
+    "Hand-off, median (ms)": "Hand-off, 16 waiters: median (ms)",
+    "Hand-off, p99 (ms)": "Hand-off, 16 waiters: 99th percentile (ms)",
 }
 MISSING = "–"
 
@@ -76,9 +77,9 @@ def stopped(peer: Peer) -> str:
     return "works" if result["count"] / result["seconds"] >= 10 else "stalls"
 
 
-def hand_off_ms(peer: Peer) -> str:
-    p50 = figure(peer, "contended16-1", "p50")
-    return MISSING if p50 is None else number(p50 / 1000, 2)
+def hand_off_ms(peer: Peer, percentile: str) -> str:
+    microseconds = figure(peer, "contended16-1", percentile)
+    return MISSING if microseconds is None else number(microseconds / 1000, 2)
 
 
 def table(peers: list[Peer], columns: dict[str, Callable[[Peer], str]]) -> Iterator[str]:
@@ -125,7 +126,8 @@ def comparison(results: dict[str, Any]) -> Iterator[str]:
         peers,
         {
             "Hand-offs/s": lambda p: number(figure(p, "contended16-1", "rate"), 0),
-            "Hand-off latency (ms)": hand_off_ms,
+            "Hand-off, median (ms)": lambda p: hand_off_ms(p, "p50"),
+            "Hand-off, p99 (ms)": lambda p: hand_off_ms(p, "p99"),
             "Commands per hand-off": lambda p: number(figure(p, "contended16-1", "commands")),
             "Free after crash (s)": crash,
         },
