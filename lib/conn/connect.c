@@ -707,7 +707,7 @@ RLI_COLD void rli_node_notice_misplaced(struct rli_node *node, const struct rli_
     else if (node->loading_since == RLI_NEVER)
         node->loading_since = now;
     if (rli_is_misplaced(reply) || (loading && rli_add(node->loading_since, node->env->terms.node_timeout) <= now))
-        node->conn.misplaced = rli_add(node->begun, misplaced_for) <= now;
+        node->conn.misplaced |= rli_add(node->begun, misplaced_for) <= now;
 }
 
 void rli_node_move_on(struct rli_node *node)

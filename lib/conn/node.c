@@ -272,8 +272,12 @@ static void on_subscribe(struct rli_node *node, const struct rli_request *reques
 
 static void on_login(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply, rli_instant now)
 {
-    rli_node_logged_in(node, request, reply);
-    rli_node_leave_misplaced(node, now);
+    if (rli_node_logged_in(node, request, reply))
+        rli_node_leave_misplaced(node, now);
+    else if (node->state == RLI_NODE_DRAINING)
+        rli_node_lose_owed(node, false, RL_NODE_ERROR, EPROTO, "unclear reply to AUTH", now);
+    else
+        rli_node_give_up_garbled(node, "unclear reply to AUTH", now);
 }
 
 static void on_introduction(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply,

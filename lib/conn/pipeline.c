@@ -4,6 +4,7 @@
  * SUBSCRIBE. Replies arrive in the order of `owed`. */
 #include "conn/pipeline.h"
 #include "os/port.h"
+#include "proto/answer.h"
 
 #include <string.h>
 
@@ -103,26 +104,24 @@ RLI_COLD void rli_node_log_in(struct rli_node *node, rli_instant now)
     rli_node_owed(node, &node->login_end, now);
 }
 
-static bool is_reply_to_auth(const struct rli_node *node, const struct rli_reply *reply)
-{
-    if (reply->type != RLI_ERROR)
-        return reply->type == RLI_STATUS && strcmp(reply->text, "OK") == 0;
-    return node->conn.greeting.version || strncmp(reply->text, "WRONGPASS", 9) == 0 || strncmp(reply->text, "ERR", 3) == 0;
-}
-
 /* Refused, the connection goes on as who it was, until nothing is owed. The next one learns why. */
-RLI_COLD void rli_node_logged_in(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply)
+RLI_COLD bool rli_node_logged_in(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply)
 {
     if (request == &node->login) {
-        bool is_missing = !is_reply_to_auth(node, reply);
+        bool is_error = reply->type == RLI_ERROR, is_ok = reply->type == RLI_STATUS && strcmp(reply->text, "OK") == 0;
+        bool is_missing = is_error ? !node->conn.greeting.version && strncmp(reply->text, "NOPERM", strlen("NOPERM")) == 0 : !is_ok;
 
-        node->conn.misplaced |= is_missing || reply->type == RLI_ERROR;
         rli_out_wipe(&node->out);
+        if (is_error && !node->conn.greeting.version &&
+            (!rli_is_denial(reply) || strncmp(reply->text, "NOAUTH", strlen("NOAUTH")) == 0))
+            return false;
+        node->conn.misplaced |= !is_ok;
         if (!is_missing)
-            return;
+            return true;
         (void)rli_queue_pop(&node->owed); /* This was the reply to login_end. */
     }
     node->conn.logging_in = false;
+    return true;
 }
 
 /* ---- Subscription ---------------------------------------------------------------------------- */

@@ -308,7 +308,8 @@ void rli_node_note_failure(struct rli_node *node, int outcome, int sys_errno, co
 
 void rli_node_introduce(struct rli_node *node, rli_instant now); /* CLIENT SETINFO, on a new connection */
 void rli_node_log_in(struct rli_node *node, rli_instant now);    /* AUTH with changed credentials */
-void rli_node_logged_in(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply);
+/* Takes a reply to either command of that. False: it is an error that could belong to either, so no later reply can be trusted. */
+bool rli_node_logged_in(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply);
 
 void rli_node_name_channel(struct rli_node *node); /* for a new connection */
 /* The channel on which waiters are woken. NULL: not connected, no RESP3, or SUBSCRIBE was refused. */

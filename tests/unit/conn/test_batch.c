@@ -130,6 +130,24 @@ static void a_login_shifts_no_reply(void **state)
     }
 }
 
+/* D26. Without HELLO this error may answer PING, behind an AUTH without a reply, or AUTH itself. */
+static void an_unclear_login_ends_the_connection(void **state)
+{
+    static char password[] = "p";
+
+    (void)state;
+    begin_ready();
+    alone.node.conn.greeting.version = 0;
+    alone.url.password = password;
+    rli_node_log_in(&alone.node, fake.now);
+    ask(RLI_SET, "held", 250 * MS);
+    ask(RLI_SET, "free", 250 * MS);
+    seal();
+    receive("-ERR unknown command 'PING'\r\n$-1\r\n+OK\r\n");
+    expect_log("held!error,EPROTO,unknown,\"unclear reply to AUTH\" free!error,EPROTO,unknown,\"unclear reply to AUTH\"");
+    end();
+}
+
 static void a_batch_has_a_limit(void **state)
 {
     (void)state;
@@ -279,6 +297,7 @@ int main(void)
         cmocka_unit_test(sent_bytes_are_not_merged),
         cmocka_unit_test(no_request_changes_its_place),
         cmocka_unit_test(a_login_shifts_no_reply),
+        cmocka_unit_test(an_unclear_login_ends_the_connection),
         cmocka_unit_test(a_batch_has_a_limit),
         cmocka_unit_test(what_a_batch_leaves_open_is_sent_by_itself),
         cmocka_unit_test(a_server_with_slots_gets_no_second_batch),
