@@ -77,7 +77,7 @@ RL_API RL_CHECK int rl_duration_parse(const char *text, int64_t default_unit_ms,
 
 /* Gives all nodes another user and password, for services whose tokens expire. New connections log in with them; an open one does in front
  * of its next request. If the server refuses them there, the connection goes on as before, until it owes no answer, and is then made anew;
- * the calls after that fail with RL_E_AUTH.
+ * the calls after that fail with RL_E_AUTH. Behind a proxy, an error that is no clear refusal ends the connection at once.
  *
  * user: NULL: the server's default user. password: NULL (user is NULL, too): new connections do not log in. Copied; the old ones are wiped
  *     from memory, as all are by rl_client_free. Each at most 65536 bytes.
