@@ -1134,52 +1134,54 @@ static void a_pause_is_lifted_if_the_failover_is_refused(void **state)
     ts_in_time(status == 77, "the replica took too long to catch up: %s", handover.text);
 }
 
-static void expect_a_lasting_pause(void)
+/* `event` happens while the tool waits for a lagging replica. */
+static void expect_the_pause_to_outlast(void (*event)(void))
 {
-    await_text(&handover, "stays paused");
-    ts_equal(end_of(&handover), 1);
-    ts_equal(calls_of(primary, "client|unpause"), 0);
-}
-
-static void a_pause_outlasts_another_failover(void **state)
-{
-    (void)state;
     if (!deploy_for_a_pause())
         skip();
     cut_off(primary, replica);
     start_with_a_lagging_replica();
     int64_t begun = ts_mono_ms();
-    ts_failover_begin(d, primary, NULL);
+    event();
     ts_took(ts_mono_ms() - begun, 0, 1500);
-    expect_a_lasting_pause();
+    await_text(&handover, "stays paused");
+    ts_equal(end_of(&handover), 1);
+    ts_equal(calls_of(primary, "client|unpause"), 0);
+}
+
+static void begin_another_failover(void)
+{
+    ts_failover_begin(d, primary, NULL);
+}
+
+static void a_pause_outlasts_another_failover(void **state)
+{
+    (void)state;
+    expect_the_pause_to_outlast(begin_another_failover);
+}
+
+static void promote_the_replica(void)
+{
+    ts_command(replica, "REPLICAOF NO ONE");
 }
 
 /* A Sentinel that the URL does not list may be leading the failover. */
 static void a_pause_outlasts_an_unannounced_promotion(void **state)
 {
     (void)state;
-    if (!deploy_for_a_pause())
-        skip();
-    cut_off(primary, replica);
-    start_with_a_lagging_replica();
-    int64_t begun = ts_mono_ms();
-    ts_command(replica, "REPLICAOF NO ONE");
-    ts_took(ts_mono_ms() - begun, 0, 1500);
-    expect_a_lasting_pause();
+    expect_the_pause_to_outlast(promote_the_replica);
+}
+
+static void kill_two_sentinels(void)
+{
+    for (int i = 0; i < 2; i++)
+        ts_server_kill(ts_sentinel_at(d, i));
 }
 
 static void a_pause_outlasts_silent_sentinels(void **state)
 {
     (void)state;
-    if (!deploy_for_a_pause())
-        skip();
-    cut_off(primary, replica);
-    start_with_a_lagging_replica();
-    int64_t begun = ts_mono_ms();
-    for (int i = 0; i < 2; i++)
-        ts_server_kill(ts_sentinel_at(d, i));
-    ts_took(ts_mono_ms() - begun, 0, 1500);
-    expect_a_lasting_pause();
+    expect_the_pause_to_outlast(kill_two_sentinels);
 }
 
 static void no_pause_with_impatient_sentinels(void **state)
