@@ -148,6 +148,26 @@ static void an_unclear_login_ends_the_connection(void **state)
     end();
 }
 
+/* A young connection outlasts a READONLY, but not if its login was refused before. */
+static void a_refused_login_is_not_forgotten(void **state)
+{
+    static char password[] = "p";
+
+    (void)state;
+    begin_direct();
+    alone.url.password = password;
+    rli_node_log_in(&alone.node, fake.now);
+    ask(RLI_SET, "a", 250 * MS);
+    ask(RLI_SET, "b", 250 * MS);
+    seal();
+    receive("-WRONGPASS invalid\r\n*0\r\n-READONLY replica\r\n");
+    assert_true(alone.node.conn.misplaced);
+    forget_log();
+    receive("+OK\r\n");
+    expect_log("b:+OK");
+    end();
+}
+
 static void a_batch_has_a_limit(void **state)
 {
     (void)state;
@@ -298,6 +318,7 @@ int main(void)
         cmocka_unit_test(no_request_changes_its_place),
         cmocka_unit_test(a_login_shifts_no_reply),
         cmocka_unit_test(an_unclear_login_ends_the_connection),
+        cmocka_unit_test(a_refused_login_is_not_forgotten),
         cmocka_unit_test(a_batch_has_a_limit),
         cmocka_unit_test(what_a_batch_leaves_open_is_sent_by_itself),
         cmocka_unit_test(a_server_with_slots_gets_no_second_batch),
