@@ -68,10 +68,14 @@ need() {
 # Each file is checked by itself, headers included, and findings in the files that it includes are dropped.
 lint_c() {
     need clang-tidy
-    if [ -e "$work/c/build.ninja" ]; then
+    local options='-Doptimization=1 -Dbench=true' # the level that has every test
+    if [ "$(cat "$work/c/options" 2>/dev/null)" = "$options" ]; then
         ninja -C "$work/c" build.ninja >/dev/null
     else
-        CC=clang CXX=clang++ meson setup "$work/c" -Doptimization=1 -Dbench=true >/dev/null # the level that has every test
+        rm -rf "$work/c"
+        # shellcheck disable=SC2086 # several words
+        CC=clang CXX=clang++ meson setup "$work/c" $options >/dev/null
+        echo "$options" >"$work/c/options"
     fi
     # shellcheck disable=SC2016 # expanded by the inner shell
     printf '%s\0' "$@" | xargs -0 -n 1 -P "$(nproc)" sh -c '
