@@ -131,6 +131,12 @@ static inline rl_client *polling(const char *urls)
     return client_with(urls, &options);
 }
 
+/* A node timeout for tests that wait it out, and also need answers within it. */
+static inline int64_t modest_timeout(void)
+{
+    return 750 + 250 * (int64_t)ts_slowness();
+}
+
 /* One that has little patience: for tests in which nodes do not answer. */
 static inline rl_client *hasty(const char *urls, int64_t node_timeout_ms)
 {

@@ -134,7 +134,7 @@ static void a_slow_resolver_answers_at_last(void **state)
     snprintf(url, sizeof url, "redis://p3.stall.test:%d", ts_server_port(P3));
     int threads = ts_thread_count();
     stall_begin();
-    rl_client *client = hasty(url, 100);
+    rl_client *client = hasty(url, modest_timeout());
     rl_report *report = new_report();
     rl_lock *lock = NULL;
 

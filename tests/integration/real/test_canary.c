@@ -430,7 +430,7 @@ static void new_credentials_may_read_it(void **state)
     ts_command(server, "ACL SETUSER full on >pw ~* +@all");
     ts_command(server, "ACL SETUSER default -time");
     rl_client *client = trusting(ts_server_url(server), RL_TRUST_STRICT);
-    ts_equal(refused(client, "job", TTL, 0, NULL), RL_E_AUTH);
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_E_AUTH);
     ts_equal(rl_client_set_credentials(client, "full", "pw"), RL_OK);
     for (int64_t end = ts_mono_ms() + SOON; rc != RL_OK && !ts_is_past(end); ts_sleep_ms(20))
         rc = refused(client, "job", TTL, 0, NULL);

@@ -536,13 +536,16 @@ static void a_check_after_a_restart(void **state)
 static void a_check_with_a_stopped_node(void **state)
 {
     (void)state;
-    rl_client *client = hasty(p.urls, 200);
+    const int64_t timeout = modest_timeout();
+    char advice[64];
+    rl_client *client = hasty(p.urls, timeout);
     rl_report *report = new_report();
     ts_server_pause(P2);
     int64_t start = ts_mono_ms();
     ts_equal(rl_client_check(client, report), RL_OK);
-    ts_took(ts_mono_ms() - start, 195, 4 * 200 + slack());
-    check_said(report, 1, RL_NODE_UNREACHABLE, "node_timeout_ms is 200");
+    ts_took(ts_mono_ms() - start, timeout - 5, 4 * timeout + slack());
+    snprintf(advice, sizeof advice, "node_timeout_ms is %d", (int)timeout);
+    check_said(report, 1, RL_NODE_UNREACHABLE, advice);
     ts_equal(said(report, 1).sys_errno, ETIMEDOUT);
     ts_server_resume(P2);
     rl_client_free(client);

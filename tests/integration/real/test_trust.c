@@ -477,7 +477,7 @@ static void take_old_data(bool looks)
     ts_equal(rl_release(taken(other, "another", LONG)), RL_OK); /* it writes the canary */
     copy_data(pair.at[0], pair.at[1]);
     held = won(holder, 4 * TTL, NULL, 0);
-    ts_equal(refused(other, "job", TTL, 0, NULL), RL_BUSY);
+    ts_equal(refused(other, "job", LONG, 0, NULL), RL_BUSY);
     ts_command(pair.at[0], "REPLICAOF 127.0.0.1 %d", ts_server_port(pair.at[1]));
     for (int64_t end = ts_mono_ms() + 500; ts_mono_ms() < end || !has_synced(pair.at[0]); ts_sleep_ms(20))
         if (looks) /* a replica answers that like a master */
@@ -533,7 +533,7 @@ static void a_huge_canary(void **state)
     ts_servers_start(&servers, 1, NULL);
     ts_command(servers.at[0], "SETRANGE rl:redlatch-trust 1048575 x");
     client = client_that_trusts(servers.urls, RL_TRUST_AUTO);
-    ts_equal(refused(client, "job", TTL, 0, NULL), RL_E_NO_QUORUM);
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_E_NO_QUORUM);
     ts_del(servers.at[0], "rl:redlatch-trust");
     rl_lock_free(won(client, TTL, NULL, 0));
     rl_client_free(client);
@@ -915,6 +915,6 @@ int main(void)
         ts_test(strict_grants_nothing_twice_to_late_comers),
     };
     ts_need_server();
-    /* Under valgrind or a sanitizer so many at once would hold each other up for longer than a lease. */
-    return ts_run_spread(ts_slowness() >= 4 ? 4 : 24, "trust", tests, sizeof tests / sizeof *tests, NULL, NULL);
+    /* More at once would hold each other up for longer than a lease, above all while they start their servers. */
+    return ts_run_spread(ts_slowness() >= 4 ? 4 : 8, "trust", tests, sizeof tests / sizeof *tests, NULL, NULL);
 }

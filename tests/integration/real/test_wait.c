@@ -83,11 +83,12 @@ static void a_short_wait_is_kept(void **state)
 static void a_wait_outlasts_lease_and_node_timeout(void **state)
 {
     (void)state;
-    rl_client *client = hasty(ts_server_url(P1), 100);
+    const int64_t timeout = modest_timeout(), wait = 2 * timeout;
+    rl_client *client = hasty(ts_server_url(P1), timeout);
     hold(P1, "rl:wait", 0);
     int64_t start = ts_mono_ms();
-    ts_equal(refused(client, "wait", 50, 400, NULL), RL_BUSY);
-    ts_took(ts_mono_ms() - start, least_wait(400), 400 + slack());
+    ts_equal(refused(client, "wait", timeout, wait, NULL), RL_BUSY);
+    ts_took(ts_mono_ms() - start, least_wait(wait), wait + slack());
     rl_client_free(client);
 }
 

@@ -88,7 +88,7 @@ static void certificates_can_be_read_anew(void **state)
 static void a_server_stops_in_the_handshake(void **state)
 {
     const rl_tls tls = {.size = sizeof tls, .ca_file = cert_path("ca", "crt")};
-    rl_options options = options_with(200, 200);
+    rl_options options = options_with(modest_timeout(), 200);
     struct loop loop;
     (void)state;
     options.tls = &tls;
