@@ -16,6 +16,23 @@ static ts_server *primary, *replica, *third; /* These are the servers of the sha
 static struct tool handover;
 static char gate[PATH_MAX];
 
+static bool is_valkey_9(void)
+{
+    return ts_server_is_valkey(server) && strtol(ts_info(server, "valkey_version"), NULL, 10) >= 9;
+}
+
+static bool is_connected_to_its_peers(void *sentinel)
+{
+    const redisReply *peers = ts_reply(sentinel, "SENTINEL SENTINELS " TS_SERVICE);
+
+    for (size_t i = 0; i < peers->elements; i++)
+        for (size_t j = 0; j + 1 < peers->element[i]->elements; j += 2)
+            if (strcmp(peers->element[i]->element[j]->str, "flags") == 0 &&
+                strcmp(peers->element[i]->element[j + 1]->str, "sentinel") != 0)
+                return false;
+    return true;
+}
+
 static void deploy(bool cluster, ts_deployment_options options)
 {
     ts_time_limit(120);
@@ -25,6 +42,9 @@ static void deploy(bool cluster, ts_deployment_options options)
     third = ts_replica_of(d, primary, 1);
     use_servers(d->url);
     ts_await_replicas(d, primary);
+    /* For a coordinated failover, a Sentinel asks for votes only once. It reaches a peer that started after it a second later. */
+    for (int i = 0; !cluster && is_valkey_9() && i < d->options.sentinels; i++)
+        ts_check(ts_eventually(SOON, is_connected_to_its_peers, ts_sentinel_at(d, i)), "Sentinel %d has not reached its peers", i);
 }
 
 #define sentinel(...) deploy(false, (ts_deployment_options){__VA_ARGS__})
@@ -169,11 +189,6 @@ static void sentinel_failover_while_paused(void **state)
     expect_skipped();
     ts_server_restart(primary); /* This is the rest of a rolling upgrade. */
     check_witnesses(&witnesses);
-}
-
-static bool is_valkey_9(void)
-{
-    return ts_server_is_valkey(server) && strtol(ts_info(server, "valkey_version"), NULL, 10) >= 9;
 }
 
 static bool coordinates(void *source)
