@@ -84,11 +84,29 @@ static int with_connections(int port, void (*what)(unsigned local))
     return count;
 }
 
-/* From now on the packets of the client's connections are dropped, in both directions. New ones are served. */
-static void drop_all(int nodes)
+static void ignore(unsigned local)
 {
+    (void)local;
+}
+
+/* The kernel's table can omit a connection while others come and go. */
+static bool drop_connections(void *server)
+{
+    return with_connections(ts_server_port(server), drop) > 0;
+}
+
+/* From now on the packets of the client's connections are dropped, in both directions. New ones are served. */
+static void drop_all(rl_client *client, int nodes)
+{
+    for (int i = 0; i < nodes; i++) {
+        /* A lock needs only a quorum, so a slow node may have no connection yet. A check asks every node. */
+        for (int64_t end = ts_mono_ms() + SOON; with_connections(ts_server_port(p.at[i]), ignore) == 0;) {
+            ts_check(!ts_is_past(end), "node %d had no connection", i);
+            (void)!rl_client_check(client, NULL);
+        }
+    }
     for (int i = 0; i < nodes; i++)
-        ts_check(with_connections(ts_server_port(p.at[i]), drop) > 0, "node %d had no connection", i);
+        ts_check(ts_eventually(SOON, drop_connections, p.at[i]), "node %d has lost its connection", i);
 }
 
 static int path_setup(void **state)
@@ -124,8 +142,7 @@ static void until_the_first_success(int nodes)
     while (take(client, "path", LONG, SOON, NULL, &lock) != RL_OK)
         ts_sleep_ms(10);
     ts_equal(rl_release(lock), RL_OK);
-    ts_sleep_ms(300); /* the third node has its connection, too */
-    drop_all(nodes);
+    drop_all(client, nodes);
     int64_t began = ts_mono_ms();
     while (take(client, "path", LONG, 0, NULL, &lock) != RL_OK) {
         failures++;
@@ -167,8 +184,7 @@ static void a_renewed_lock(int nodes)
     request.wait_ms = SOON;
     request.renew = 1;
     ts_equal(rl_acquire_with(client, &request, NULL, &lock), RL_OK);
-    ts_sleep_ms(300);
-    drop_all(nodes);
+    drop_all(client, nodes);
     for (int64_t end = ts_mono_ms() + 2 * ttl; ts_mono_ms() < end && rl_lock_lost_reason(lock) == RL_LOST_NOT; ts_sleep_ms(5)) {
         int64_t left = rl_lock_remaining_ms(lock);
         least = left < least ? left : least;
