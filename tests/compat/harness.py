@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import random
 import shutil
 import signal
 import socket
@@ -148,10 +149,21 @@ class Version:
 SERVER = os.environ.get("RL_TEST_SERVER", "redis-server")
 
 
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        probes = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [probe.getsockname()[1] for probe in probes]
+PORT_GUARDS = []
+
+
+def free_port():
+    """A port that the kernel gives to no connection, reserved until the program ends in the way of tests/support/net.c."""
+    first_ephemeral = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+    ports = range(10000, first_ephemeral if first_ephemeral > 11000 else 65536)
+    for port in random.sample(ports, 1000):
+        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+            guard = stack.enter_context(socket.socket(socket.AF_UNIX))
+            guard.bind(f"\0redlatch-test-port-{port}")
+            socket.create_server(("127.0.0.1", port)).close()
+            PORT_GUARDS.append(stack.pop_all())
+            return port
+    raise Broken("no free port on 127.0.0.1")
 
 
 def read_reply(stream):
@@ -195,7 +207,11 @@ class Servers:
             options = ["--unixsocket", path, "--dir", self.directory, "--save", "", "--logfile", f"{path}.log"]
             stack.enter_context(background(SERVER, *self.options(index), *options))
         for path in self.sockets:
-            eventually(lambda path=path: is_up(path), "a server")
+            try:
+                eventually(lambda path=path: is_up(path), "a server")
+            except Broken as error:
+                log = Path(f"{path}.log")
+                raise Broken(f"{error}, whose log ends: {log.read_text()[-500:] if log.exists() else ''}") from None
 
     def __enter__(self):
         with contextlib.ExitStack() as stack:
@@ -230,7 +246,7 @@ class Sentinel(Servers):
     def __init__(self, epoch):
         super().__init__(1)
         self.epoch = epoch
-        self.port, self.sentinel_port = free_ports(2)
+        self.port, self.sentinel_port = free_port(), free_port()
 
     def options(self, _index):
         return ["--bind", "127.0.0.1", "--port", self.port]
@@ -251,7 +267,7 @@ class Cluster(Servers):
 
     def __init__(self):
         super().__init__(3)
-        self.ports = free_ports(6)  # The second half is for the cluster bus.
+        self.ports = [free_port() for _ in range(6)]  # The second half is for the cluster bus.
 
     def options(self, index):
         ports = ["--port", self.ports[index], "--cluster-port", self.ports[3 + index]]
