@@ -24,7 +24,7 @@ server_pids=()
 servers_dir=$(mktemp -d "${TMPDIR:-/tmp}/redlatch.XXXXXX")
 
 servers_stop() {
-    [ ${#server_pids[@]} -eq 0 ] || kill -9 "${server_pids[@]}" 2>/dev/null
+    [ ${#server_pids[@]} -eq 0 ] || kill -9 "${server_pids[@]}" 2>/dev/null || true
     rm -rf "$servers_dir"
 }
 trap servers_stop EXIT
@@ -75,7 +75,7 @@ server_start_one() {
             server_pids+=("$pid") SERVER_CLI+=("$cli") SERVER_URLS+=("$url")
             return 0
         fi
-        kill -9 "$pid" 2>/dev/null
+        kill -9 "$pid" 2>/dev/null || true # It has exited if the port was taken.
     done
     echo "cannot start a redis-server:"
     cat "$path.log"
