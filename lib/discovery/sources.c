@@ -193,7 +193,8 @@ static void on_id(struct rli_node *node, const struct rli_request *request, cons
     source->id_refused = reply->type == RLI_ERROR && !rli_is_busy(reply) && !rli_is_loading(reply);
 }
 
-/* Goes ahead of the poll, once per connection. A server that had no vote is asked again, since CLUSTER RESET changes its id. */
+/* Goes ahead of the poll, once per connection. A server that had no vote is asked again, since CLUSTER RESET changes its id.
+ * Call it while source->answer is still the last poll's. */
 static void ask_for_id(struct rli_source *source, rli_instant now)
 {
     struct rli_command command;
@@ -659,11 +660,11 @@ static void sent(struct rli_request *request, rli_instant now)
     request->deadline = rli_add(now, node_timeout(sources));
     source->sent_in = sources->poll;
     source->answered_in = 0;
+    if (!source->queries)
+        ask_for_id(source, now);
     rli_map_parser_begin(&source->parser, sources->rules->reply, origin, &source->answer);
     if (source->queries)
         rli_sentinel_query(source->queries, node, sources->voter->url, &source->parser, sources->seeded, now);
-    else
-        ask_for_id(source, now);
 }
 
 static struct rli_answer bad_answer(enum rli_map_status status, const struct rli_reply *reply, rli_instant sent_at)

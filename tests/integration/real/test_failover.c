@@ -438,6 +438,37 @@ static void t1_a_node_at_the_address_of_a_primary_has_no_vote(void **state)
     stop_scripted_cluster(&cluster);
 }
 
+/* After two polls, a stray reply makes the client drop b's connection, and the next one leads to another node.
+ * The majority needs b's vote. */
+static void t1_a_node_is_identified_once_per_connection(void **state)
+{
+    static struct scripted_cluster cluster;
+    static char last_answer[sizeof cluster.answers[1] + 8];
+
+    (void)state;
+    start_scripted_cluster(&cluster, 0);
+    ts_hostile *b = cluster.at[1];
+    ts_hostile_answer(cluster.at[0], "CLUSTER SLOTS", "-ERR out of order\r\n");
+    snprintf(last_answer, sizeof last_answer, "%s+OK\r\n", cluster.answers[1]);
+    ts_hostile_answer_once(b, "CLUSTER SLOTS", cluster.answers[1]);
+    ts_hostile_answer_once(b, "CLUSTER SLOTS", last_answer);
+    ts_hostile_answer_once(b, "CLUSTER MYID", "$1\r\nb\r\n");
+    ts_hostile_answer(b, "CLUSTER MYID", "$1\r\nx\r\n");
+    rl_client *client = patient(cluster.url);
+    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    for (int64_t end = ts_now_ms() + LONG; ts_hostile_count(b, "CLUSTER SLOTS") < 3; ts_sleep_ms(100)) {
+        rl_lock *lock;
+        if (rl_acquire(client, "job", LONG, 0, &lock) == RL_OK)
+            (void)rl_release(lock);
+        ts_check(ts_now_ms() < end, "b is not polled");
+    }
+    ts_sleep_ms(SECOND); /* until the second poll is too old */
+    ts_equal(refused(client, "other", LONG, 0, NULL), RL_E_NO_QUORUM);
+    ts_equal(ts_hostile_received(b, "CLUSTER MYID", 1)->connection, 1);
+    rl_client_free(client);
+    stop_scripted_cluster(&cluster);
+}
+
 /* ---- Cluster --------------------------------------------------------------------------------- */
 
 /* A shard, its canary's key, and the name of a lock that it keeps. */
@@ -636,6 +667,7 @@ int main(void)
         REAL_TEST(t1_a_slow_source_is_heard),
         REAL_TEST(t1_a_node_with_an_outdated_own_address_votes),
         REAL_TEST(t1_a_node_at_the_address_of_a_primary_has_no_vote),
+        REAL_TEST(t1_a_node_is_identified_once_per_connection),
         REAL_TEST(t2_no_reply_counts_without_a_fresh_poll),
         REAL_TEST(t2_a_replaced_primary_grants_nothing),
         REAL_TEST(t3_an_old_poll_does_not_replace_a_newer_canary),
