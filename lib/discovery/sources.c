@@ -193,13 +193,13 @@ static void on_id(struct rli_node *node, const struct rli_request *request, cons
     source->id_refused = reply->type == RLI_ERROR && !rli_is_busy(reply) && !rli_is_loading(reply);
 }
 
-/* Goes ahead of the poll, once per connection. A server that had no vote is asked again, since CLUSTER RESET changes its id.
- * Call it while source->answer is still the last poll's. */
+/* Goes ahead of the poll, once per connection. A server is asked again if it refused, or if it had no vote, since CLUSTER RESET HARD
+ * changes its id. Call this while source->answer is still the last poll's. */
 static void ask_for_id(struct rli_source *source, rli_instant now)
 {
     struct rli_command command;
 
-    if (source->node->conn.asked && source->answer.self)
+    if (source->node->conn.asked && source->answer.self && !source->id_refused)
         return;
     source->id[0] = '\0';
     source->id_refused = false;

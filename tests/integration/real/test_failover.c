@@ -438,6 +438,24 @@ static void t1_a_node_at_the_address_of_a_primary_has_no_vote(void **state)
     stop_scripted_cluster(&cluster);
 }
 
+/* The address stands in for the id only while the ACL withholds it. */
+static void t1_a_refused_id_is_asked_for_again(void **state)
+{
+    static struct scripted_cluster cluster;
+
+    (void)state;
+    start_scripted_cluster(&cluster, 0);
+    ts_hostile_answer(cluster.at[0], "CLUSTER SLOTS", "-ERR out of order\r\n");
+    ts_hostile_answer(cluster.at[1], "CLUSTER MYID", "-NOPERM not for this user\r\n");
+    rl_client *client = patient(cluster.url);
+    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    ts_hostile_answer(cluster.at[1], "CLUSTER MYID", "$1\r\nx\r\n");
+    ts_sleep_ms(SECOND); /* until the poll is too old */
+    ts_equal(refused(client, "other", LONG, 0, NULL), RL_E_NO_QUORUM);
+    rl_client_free(client);
+    stop_scripted_cluster(&cluster);
+}
+
 /* After two polls, a stray reply makes the client drop b's connection, and the next one leads to another node.
  * The majority needs b's vote. */
 static void t1_a_node_is_identified_once_per_connection(void **state)
@@ -667,6 +685,7 @@ int main(void)
         REAL_TEST(t1_a_slow_source_is_heard),
         REAL_TEST(t1_a_node_with_an_outdated_own_address_votes),
         REAL_TEST(t1_a_node_at_the_address_of_a_primary_has_no_vote),
+        REAL_TEST(t1_a_refused_id_is_asked_for_again),
         REAL_TEST(t1_a_node_is_identified_once_per_connection),
         REAL_TEST(t2_no_reply_counts_without_a_fresh_poll),
         REAL_TEST(t2_a_replaced_primary_grants_nothing),
