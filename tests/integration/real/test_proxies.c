@@ -93,6 +93,7 @@ static void run(const char *path, const char *log)
     _exit(1);
 }
 
+/* Each case has its own servers and proxy. The proxy may pass on a freed client's last commands late, after a FLUSHALL. */
 static int begin(void **state)
 {
     char dir[64], path[96], log[96];
@@ -115,17 +116,20 @@ static int begin(void **state)
         length += (size_t)snprintf(urls + length, sizeof urls - length, "%sredis://127.0.0.1:%d", i ? "," : "", ports[i]);
         ts_check(ts_eventually(4 * SOON, listens, &ports[i]), "%s does not listen", program);
     }
-    return 0;
+    return real_setup(state);
 }
 
 static int end(void **state)
 {
+    ts_teardown(state);
     kill(running, SIGKILL);
     waitpid(running, NULL, 0);
     for (int i = 0; i < PORTS; i++)
         ts_port_release(guards[i]);
     return stop_servers(state);
 }
+
+#define PROXY_TEST(fn) cmocka_unit_test_prestate_setup_teardown(fn, begin, end, (void *)(uintptr_t) #fn)
 
 static rl_client *client_through(void)
 {
@@ -281,8 +285,8 @@ static void batches_through_a_sharding_proxy(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(the_servers_pass_the_check), REAL_TEST(locks_work),     REAL_TEST(one_at_a_time),
-        REAL_TEST(a_server_restarts),          REAL_TEST(a_loss_is_seen), REAL_TEST(batches_through_a_sharding_proxy),
+        PROXY_TEST(the_servers_pass_the_check), PROXY_TEST(locks_work),     PROXY_TEST(one_at_a_time),
+        PROXY_TEST(a_server_restarts),          PROXY_TEST(a_loss_is_seen), PROXY_TEST(batches_through_a_sharding_proxy),
     };
     char text[1024];
 
@@ -298,5 +302,5 @@ int main(int argc, char **argv)
     snprintf(text, sizeof text, "command -v %s >/dev/null", program);
     if (system(text) != 0)
         ts_skip_program("%s is not installed", program);
-    return ts_run_group(program, tests, sizeof tests / sizeof *tests, begin, end);
+    return ts_run_group(program, tests, sizeof tests / sizeof *tests, NULL, NULL);
 }
