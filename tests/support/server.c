@@ -754,6 +754,16 @@ int64_t ts_dbsize(ts_server *server)
     return ts_command_int(server, "DBSIZE");
 }
 
+static bool has_saved(void *server)
+{
+    return strcmp(ts_command(server, "SAVE"), "OK") == 0;
+}
+
+void ts_save(ts_server *server)
+{
+    ts_check(ts_eventually(COMMAND_MS, has_saved, server), "%s: SAVE: %s", server->url, reply_text(server));
+}
+
 struct presence {
     ts_server *server;
     const char *key;

@@ -100,6 +100,9 @@ redisReply *ts_reply(ts_server *server, const char *format, ...);
 const char *ts_command(ts_server *server, const char *format, ...);
 int64_t ts_command_int(ts_server *server, const char *format, ...);
 
+/* Writes a snapshot, or fails the test. A server refuses SAVE for a moment after a replica's full synchronization. */
+void ts_save(ts_server *server);
+
 /* A field of INFO ALL: as text (the fixture's until the next command; NULL if there is none), or as a number (else the test
  * fails). */
 const char *ts_info(ts_server *server, const char *field);

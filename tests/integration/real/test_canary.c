@@ -232,7 +232,7 @@ static void a_busy_server_is_greeted_again(void **state)
     rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
     (void)state;
     cycle(client, LONG);
-    ts_command(server, "SAVE");
+    ts_save(server);
     ts_server_restart(server);
     ts_proxy_answer(proxy, "INFO", 2, "-BUSY Redis is busy running a script\r\n");
     warm_up(client);
@@ -486,7 +486,7 @@ static void a_queue_comes_back_with_a_snapshot(void **state)
     cycle(holder, LONG);
     ts_set_px(server, "rl:job", "~1 rl:redlatch-wake:0", 20 * LONG);
     ts_command(server, "ZADD {rl:job}:queue 2 %s 3 %s", "2 rl:redlatch-wake:0\n60000", "3 rl:redlatch-wake:0\n60000+ token");
-    ts_command(server, "SAVE");
+    ts_save(server);
     ts_command(server, "DEL rl:job {rl:job}:queue");
     rl_lock *lock = taken(holder, "job", LONG);
     ts_server_kill(server);

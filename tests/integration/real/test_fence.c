@@ -331,7 +331,7 @@ static void a_snapshot_is_older(void **state)
             rl_client *client = fencing(n == 1 ? ts_server_url(server) : urls, fence, 0);
             warm_up(client);
             int64_t last = rising(client, "f3b", 5, 0);
-            ts_check(strcmp(ts_command(server, "SAVE"), "OK") == 0, "no snapshot");
+            ts_save(server);
             last = rising(client, "f3b", 50, last);
             roll_back(server);
             ts_check(ts_exists(server, "{rl:f3b}:fence"), "the snapshot is not there");
@@ -352,7 +352,7 @@ static void a_snapshot_is_older_and_another_away(void **state)
     rl_client *client = fencing(urls, RL_FENCE_QUORUM, 0);
     warm_up(client);
     int64_t last = rising(client, "f3b", 5, 0);
-    ts_command(server, "SAVE");
+    ts_save(server);
     away(third);
     last = rising(client, "f3b", 50, last);
     roll_back(server);

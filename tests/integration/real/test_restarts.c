@@ -133,7 +133,7 @@ static void missing_ids_are_added(void **state)
         ts_equal(rl_release(taken(app, "job", LONG)), RL_OK);
         char *before = ts_get(server, CANARY);
         if (i == RESTARTED) {
-            ts_command(server, "SAVE");
+            ts_save(server);
             ts_server_restart(server);
         } else if (i == WAS_REPLICA) {
             ts_command(server, "REPLICAOF 127.0.0.1 1");

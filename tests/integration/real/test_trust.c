@@ -192,7 +192,7 @@ static void try_way(const struct way *way, uint32_t trust, bool late, const char
     if (other)
         warm_up(other);
     if (way->saves)
-        ts_command(servers.at[0], "SAVE");
+        ts_save(servers.at[0]);
     held = taken_on(&servers, holder, TTL, way);
     way->forget(&servers);
     if (late)
@@ -227,7 +227,7 @@ static void all_grants_twice(void **state)
         rl_lock *held, *twice;
         ts_servers_start(&servers, ways[k].servers, NULL);
         client = client_that_trusts(servers.urls, RL_TRUST_ALL);
-        ts_command(servers.at[0], "SAVE");
+        ts_save(servers.at[0]);
         held = taken_on(&servers, client, LONG, &ways[k]);
         ways[k].forget(&servers);
         ts_equal(take(client, "job", LONG, LONG / 2, NULL, &twice), RL_OK);

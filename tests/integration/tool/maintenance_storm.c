@@ -105,7 +105,7 @@ static bool crash(void)
 
 static bool restore(void)
 {
-    ts_command(primary, "SAVE");
+    ts_save(primary);
     copy_file(primary, "dump.rdb", "backup");
     ts_sleep_ms(700);
     (void)pre_stop(primary);

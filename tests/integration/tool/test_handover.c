@@ -436,7 +436,7 @@ static void an_unnoticed_crash_before_the_failover(void **state)
 {
     (void)state;
     deploy_plain("yes");
-    ts_command(primary, "SAVE");
+    ts_save(primary);
     (void)hold("{b}late");
     ts_server_kill(primary);
     ts_server_restart(primary);
@@ -620,7 +620,7 @@ static void the_new_primary_crashes(void **state)
     sentinel(.replicas = 1);
     silence_sentinels();
     begin();
-    ts_command(replica, "SAVE");
+    ts_save(replica);
     promote(replica, 1);
     ts_set_px(replica, "rl:{b}late", "token", 3600000);
     ts_server_kill(replica);
@@ -1311,13 +1311,13 @@ static void sentinel_grace_period_starts_once(void **state)
     sentinel(.replicas = 1);
     ts_equal(restart_cleanly(primary), 1); /* The epoch comes from the state file. */
     expect_one_grace_period(CANARY);
-    ts_command(primary, "SAVE");
+    ts_save(primary);
     ts_server_kill(primary);
     start_again(primary);
     ts_equal(post_start(primary), 1); /* The epoch comes from the old canary. */
     expect_one_grace_period(CANARY);
     ts_command(primary, "FLUSHALL");
-    ts_command(primary, "SAVE");
+    ts_save(primary);
     ts_server_kill(primary);
     start_again(primary);
     ts_equal(post_start(primary), 1); /* Only the Sentinels know the epoch, and the drop-in's optional line asks them. */

@@ -98,7 +98,7 @@ static void an_older_base_file_is_no_proof(void **state)
 
     if (strtol(ts_info(server, "redis_version"), NULL, 10) < 7) /* It has a single file. */
         return;
-    ts_command(own, "SAVE");
+    ts_save(own);
     (void)hold("{b}late");
     rewrite(own);
     ts_equal(pre_stop(own), 0);
@@ -217,7 +217,7 @@ static void an_unnoticed_crash_is_not_forgotten(void **state)
     ts_server *own = used_server(SAVING);
     (void)state;
 
-    ts_command(own, "SAVE");
+    ts_save(own);
     crash_after_a_grant(own);
     start_again(own);
     ts_equal(pre_stop(own), 1);
@@ -276,7 +276,7 @@ static void a_valid_canary_starts_no_grace_period(void **state)
     ts_equal(post_start(own), 0);
     check_output("no grace period applies");
     expect_no_grace_period();
-    ts_command(own, "SAVE");
+    ts_save(own);
     crash_after_a_grant(own);
     start_again(own);
     expect_grace_period(); /* The client starts it. */
@@ -469,7 +469,7 @@ static void mistakes_do_no_harm(void **state)
     char path[PATH_MAX], two[256];
     (void)state;
 
-    ts_command(own, "SAVE");
+    ts_save(own);
     snprintf(path, sizeof path, "%s/dump.rdb", ts_server_dir(own));
     ts_equal(run_tool("pre-stop", "--state", path), 78);
     ts_equal(run_tool("post-start", "--state", path), 0);

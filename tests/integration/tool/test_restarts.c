@@ -17,7 +17,7 @@ static ts_server *used_server(void)
 
 static void restart_with_data(ts_server *own)
 {
-    ts_command(own, "SAVE");
+    ts_save(own);
     ts_server_restart(own);
 }
 
@@ -135,7 +135,7 @@ static void the_old_drop_in_starts_the_grace_period(void **state)
     for (int empty = 0; empty < 2; empty++) {
         ts_server *own = used_server();
         if (!empty)
-            ts_command(own, "SAVE");
+            ts_save(own);
         ts_server_restart(own);
         run_drop_in(own);
         char *written = ts_get(own, CANARY);

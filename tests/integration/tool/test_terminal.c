@@ -126,7 +126,7 @@ static ts_server *server_in_grace(void)
     ts_server *own = ts_server_start(NULL);
 
     ts_equal(run_tool("run", "--urls", ts_server_url(own), "first", "true"), 0);
-    ts_command(own, "SAVE");
+    ts_save(own);
     ts_server_restart(own);
     return own;
 }

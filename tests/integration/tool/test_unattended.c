@@ -138,7 +138,7 @@ static void trust_is_inherited(void **state)
     (void)state;
 
     ts_equal(run_tool("run", "--urls", ts_server_url(own), "first", "true"), 0);
-    ts_command(own, "SAVE");
+    ts_save(own);
     ts_server_restart(own);
     ts_equal(run_tool("run", "-n", "--urls", ts_server_url(own), "in", "true"), 75);
     ts_equal(run_tool("run", "--urls", ts_server_url(own), "--trust", "all", "out", "env", "-u", "REDLATCH_URLS", TOOL, "run", "-n",
