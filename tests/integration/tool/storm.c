@@ -84,7 +84,7 @@ static void disturb(struct run *run)
 static void go_on(struct run *run, bool now)
 {
     if (run->stopped && (now || ts_now_ms() >= run->stopped_until)) {
-        kill(run->stopped, SIGCONT);
+        continue_if_stopped(run->stopped);
         run->stopped = 0;
     }
 }

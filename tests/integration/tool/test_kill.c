@@ -295,8 +295,8 @@ static void both_processes_stopped(void **state)
     while (child_of(keeper) && ts_now_ms() <= end + ts_held_up_ms() && ts_now_ms() < end + SOON)
         ts_sleep_ms(10);
     bool dead = !child_of(keeper);
-    kill(keeper, SIGCONT);
-    kill(tool.child.pid, SIGCONT);
+    continue_if_stopped(keeper);
+    continue_if_stopped(tool.child.pid);
     close(setup.witness[0]);
     ts_check(dead, "the job outlives its lease");
     ts_equal(end_of(&tool), 79);
