@@ -473,6 +473,12 @@ static void await_standing(int64_t count)
     ts_equal(standing(), count);
 }
 
+static bool somebody_stands(void *unused)
+{
+    (void)unused;
+    return standing() > 0;
+}
+
 static int64_t scripts_run(void)
 {
     int64_t count = 0;
@@ -511,6 +517,8 @@ static int64_t go_round(const char *urls, int servers, bool one_client)
         ts_equal(waiter_join(&waiters[i]), RL_OK);
         for (int j = i + 1; j <= CROWD; j++)
             ts_equal(pthread_tryjoin_np(waiters[j].thread, NULL), EBUSY);
+        /* A waiter that came only after the release would find the lock free, and need fewer scripts. */
+        ts_check(i == CROWD || ts_eventually(SOON, somebody_stands, NULL), "nobody is queued behind waiter %d", i);
         ts_equal(rl_release(waiters[i].lock), RL_OK);
     }
     int places = one_client ? CROWD : 1; /* those that were not there yet when the counters were set to 0 */
