@@ -525,14 +525,16 @@ static void t10_new_shards_are_marked_together(ts_deployment *d)
     }
 }
 
-/* The last shard is late for the first acquisition: with all its answers, or only with those to polls. */
+/* The last shard is late for the first acquisition: with all its answers, or only with those to polls. The second kind is
+ * repeated: on a busy machine, about one round in eight reads the shard again in any case, and so cannot show an old reading. */
 static void t10_a_late_shard_causes_no_grace_period(ts_deployment *d)
 {
     rl_options options = strict(300);
     ts_server *late = d->members[2].server;
 
     options.trust = RL_TRUST_AUTO;
-    for (int only_polls = 0; only_polls < 2; only_polls++) {
+    for (int round = 0; round < 5; round++) {
+        bool only_polls = round > 0;
         rl_client *client = client_with(d->url, &options);
         ts_deployment_reset(d);
         if (only_polls) {
