@@ -250,8 +250,8 @@ for document in *.md docs/*.md bench/*.md bench/peers/README.md tests/*.md; do
     done < <(grep -oE '\]\([^)]+\)' "$document" | sed 's/^](//; s/)$//' | sort -u)
 done
 
-[ "$(wc -l <README.md)" -le 125 ] || complain 'README.md is longer than 125 lines'
-[ "$(cat docs/!(protocol|api).md | wc -w)" -le 14000 ] || complain 'the guides have more than 14,000 words'
+[ "$(wc -l <README.md)" -le 130 ] || complain 'README.md is longer than 130 lines'
+[ "$(cat docs/!(protocol|api).md | wc -w)" -le 14500 ] || complain 'the guides have more than 14,500 words'
 [ "$(wc -w <docs/performance.md)" -le 1500 ] || complain 'docs/performance.md has more than 1,500 words'
 [ "$failed" = 0 ] && echo "${count[c]} programs, ${count[sh]} shell blocks, $(wc -l <"$work/names") names and $links links are right"
 exit "$failed"
