@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Checks that the dependencies in lib/ point one way, for includes and for calls.
+"""Checks that the dependencies in lib/ point one way, for includes and for calls, and the includes of the tool.
 
 usage: layers.py ARCHIVE...     the static libraries, whose objects tell who refers to whom
        layers.py --self-test    each rule fails on a planted fault
@@ -10,6 +10,7 @@ A module is NAME.c with NAME.h. The rules:
   so the core, which ends with api/, uses no optional feature. It may only read the tables of modules/, which come last;
   modules do not depend on each other in a cycle;
   of a folder with an interface, other folders include only that.
+In the tool, too, a folder includes only itself and the folders before it, and main.c comes last.
 """
 
 import re
@@ -18,6 +19,9 @@ import sys
 from pathlib import Path
 
 LIB = Path(__file__).resolve().parents[2] / "lib"
+TOOL = LIB.parent / "tools/redlatch"
+
+TOOL_FOLDERS = ["terminal", "common", "inspect", "run", "maintenance", "main.c"]
 
 CORE = ["os", "core", "proto", "env", "conn", "topology", "lock", "engine", "io", "api"]
 
@@ -52,6 +56,15 @@ def read_includes(files):
         for path in files
         for included in re.findall(r'^\s*#\s*include\s*"([^"]+)"', (LIB / path).read_text(), re.MULTILINE)
         if not included.startswith("redlatch")
+    }
+
+
+def read_tool_includes(files):
+    """Pairs of paths within the tool. A header of the same folder is included by its name alone."""
+    return {
+        (path, included if "/" in included else f"{folder(path)}/{included}")
+        for path in files
+        for included in re.findall(r'^#include "([^"]+)"', (TOOL / path).read_text(), re.MULTILINE)
     }
 
 
@@ -109,6 +122,18 @@ def problems(order, files, includes, calls, core=CORE):
         yield "a cycle: " + " ".join(group)
 
 
+def tool_problems(files, includes):
+    if not includes:
+        yield "found no includes in the tool"
+    rank = {name: number for number, name in enumerate(TOOL_FOLDERS)}
+    for path in files:
+        if folder(path) not in rank:
+            yield f"the tool's {path}: not in one of its folders"
+    for source, target in sorted(includes):
+        if rank.get(folder(target), len(rank)) > rank.get(folder(source), len(rank)):
+            yield f"the tool's {source} includes {target}, of a later folder"
+
+
 def self_test():
     core = ["core", "conn", "api"]
     order, files = [*core, "election", "modules"], ["core/a.c", "core/b.c", "conn/node.c", "api/c.c"]
@@ -129,6 +154,10 @@ def self_test():
     for words, more_includes, more_calls in planted:
         found = list(problems(order, files, includes | more_includes, calls | more_calls, core))
         assert len(found) == 1 and words in found[0], (words, found)
+    assert not list(tool_problems(["run/a.c", "main.c"], {("run/a.c", "common/b.h")}))
+    assert list(tool_problems(["run/a.c", "c.c"], {("run/a.c", "common/b.h")}))
+    assert list(tool_problems(["common/b.c"], {("common/b.c", "run/a.h")}))
+    assert list(tool_problems(["run/a.c"], set()))
     print(f"{len(planted)} planted faults were found")
     return 0
 
@@ -137,7 +166,8 @@ def main(archives):
     order = [*re.findall(r"^subdir\('(\w+)'\)", (LIB / "meson.build").read_text(), re.MULTILINE), "adapters"]
     files = sorted(str(path.relative_to(LIB)) for path in LIB.rglob("*.[ch]"))
     includes, calls = read_includes(files), read_calls(archives, files)
-    found = list(problems(order, files, includes, calls))
+    tool_files = sorted(str(path.relative_to(TOOL)) for path in TOOL.rglob("*.[ch]"))
+    found = [*problems(order, files, includes, calls), *tool_problems(tool_files, read_tool_includes(tool_files))]
     print(*found or [f"{len(includes)} includes and {len(calls)} calls between files point one way"], sep="\n")
     return int(bool(found))
 

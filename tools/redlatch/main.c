@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* main.c - redlatch, the command line tool: finds the command and its options. redlatch(1) is the manual. */
-#include "commands.h"
-#include "options.h"
-#include "say.h"
-#include "wrap.h"
+#include "common/commands.h"
+#include "common/options.h"
+#include "terminal/say.h"
+#include "terminal/wrap.h"
 
 #include <signal.h>
 #include <stdio.h>

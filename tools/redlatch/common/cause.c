@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: MIT */
+/* cause.c - turns a status and its report into messages. The library's hints are made concrete where the tool knows more. */
+#include "cause.h"
+
+#include "servers.h"
+#include "terminal/say.h"
+
+#include <stdio.h>
+#include <string.h>
+
+const char *cause_advice(const rl_node_result *node, char *text, size_t size)
+{
+    static const char before_command[] = "run the '";
+    const char *command = strstr(node->text, before_command), *prefix = servers_settings()->prefix;
+
+    if (node->hint == RL_HINT_ACL_COMMAND && command) {
+        command += strlen(before_command);
+        snprintf(text, size, "ACL SETUSER <user> +%.*s", (int)strcspn(command, "' "), command);
+    } else if (node->hint == RL_HINT_ACL_KEYS) {
+        snprintf(text, size, "ACL SETUSER <user> ~%s* ~{%s*", prefix, prefix);
+    } else {
+        snprintf(text, size, "%s", rl_strhint(node->hint));
+    }
+    return text;
+}
+
+/* With only_new, advice that rl_report_format has already given is left out. */
+static void advise(const char *name, const rl_report *report, bool only_new)
+{
+    rl_node_result node = {.size = sizeof node};
+    uint32_t given = 1U << RL_HINT_NONE;
+    char advice[400];
+
+    for (size_t i = 0; rl_report_node(report, i, &node) == RL_OK; i++) {
+        uint32_t kind = 1U << node.hint % 32;
+        cause_advice(&node, advice, sizeof advice);
+        if (!(given & kind) && !(only_new && strcmp(advice, rl_strhint(node.hint)) == 0))
+            say("%s: hint: %s", name, advice);
+        given |= kind;
+    }
+}
+
+void say_advice(const char *name, const rl_report *report)
+{
+    advise(name, report, false);
+}
+
+bool cause_is_permanent(const rl_report *report)
+{
+    rl_node_result node = {.size = sizeof node};
+    size_t servers = rl_report_count(report), hopeless = 0;
+
+    for (size_t i = 0; rl_report_node(report, i, &node) == RL_OK; i++)
+        hopeless += node.hint == RL_HINT_COMMAND || node.hint == RL_HINT_SCRIPT_COMMAND || node.hint == RL_HINT_CLUSTER ||
+                    node.hint == RL_HINT_SENTINEL || node.hint == RL_HINT_CLUSTER_DB;
+    return hopeless > 0 && 2 * hopeless >= servers;
+}
+
+static const char *summary_of(int rc, const rl_report *report)
+{
+    switch (rc) {
+    case RL_E_NO_QUORUM:
+        return rl_report_count(report) == 1 ? "unavailable" : "too few servers available";
+    case RL_E_AUTH:
+        return "access denied";
+    case RL_LOST:
+        return "lock lost or not held by this token";
+    default:
+        return rl_strstatus(rc);
+    }
+}
+
+static void explain(const char *name, const char *retrying, int rc, const rl_report *report)
+{
+    char details[3000] = "";
+
+    if (report)
+        rl_report_format(report, details, sizeof details);
+    if (rc == RL_E_INVALID && servers_name_fault(name))
+        say("%s: %s", *name ? name : "''", servers_name_fault(name));
+    else
+        say("%s: %s%s%s%s", name, summary_of(rc, report), retrying, report ? ": " : "", details);
+    advise(name, report, true);
+}
+
+void say_retrying(const char *name, int rc, const rl_report *report)
+{
+    explain(name, ", retrying", rc, report);
+}
+
+void say_why_lost(const char *name, rl_client *client, rl_lock *lock, int64_t ttl_ms)
+{
+    int reason = rl_lock_lost_reason(lock);
+    rl_report *report;
+
+    if (reason != RL_LOST_NOT && reason != RL_LOST_EXPIRED) {
+        say("%s: %s", name, rl_strreason(reason));
+        return;
+    }
+    if (rl_report_new(&report))
+        return;
+    int rc = rl_client_renewal_failure(client, report);
+
+    if (rc == RL_OK)
+        say("%s: no renewal has failed: %s", name,
+            lock ? "this process was paused" : "this process was paused, or the key was removed");
+    else
+        explain(name, ", so renewal failed", rc, report);
+    if (rc == RL_E_NO_QUORUM || (rc == RL_OK && lock))
+        say("%s: hint: a ttl above %lld s outlasts a longer %s; set max_ttl_ms to it in all clients%s", name,
+            (long long)ttl_ms / 1000, rc == RL_OK ? "pause" : "outage",
+            rc == RL_OK ? "" : ". For failovers, 'redlatch doctor' computes it");
+    rl_report_free(report);
+}
+
+int say_failure(const char *name, int rc, const rl_report *report)
+{
+    explain(name, "", rc, report);
+    switch (rc) {
+    case RL_BUSY:
+        return EXIT_BUSY;
+    case RL_LOST:
+        return EXIT_LOST;
+    case RL_E_AUTH:
+        return EXIT_REFUSED;
+    case RL_E_INVALID:
+        return EXIT_USAGE;
+    case RL_E_UNSUPPORTED:
+        return EXIT_CONFIG;
+    case RL_E_NO_MEMORY:
+        return EXIT_SYSTEM;
+    case RL_E_NO_QUORUM:
+    case RL_E_TOO_SLOW:
+        return EXIT_UNAVAILABLE;
+    default:
+        return EXIT_INTERNAL;
+    }
+}

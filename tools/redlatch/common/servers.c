@@ -1,0 +1,401 @@
+/* SPDX-License-Identifier: MIT */
+/* servers.c - builds the client's settings. Flags override the config file, and both override the environment. If none of them
+ * names servers, the settings are those of an enclosing command, or else of REDLATCH_CONFIG. */
+#include "servers.h"
+
+#include "rotation.h"
+#include "terminal/say.h"
+
+#include <redlatch_log.h>
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static struct {
+    rl_options options;
+    rl_tls tls;
+    const char *urls;
+    const char *source; /* of the URLs: a flag, a variable or a file */
+    enum { FROM_TEXT, FROM_URL_FILE, FROM_CONFIG } kind;
+    char *config_text, *url_text; /* RL_MAX_INPUT bytes each, or NULL */
+    const char *config;           /* the file that the options come from, or NULL */
+    struct inheritance inherited;
+    rl_options passed_on; /* the options without what only suits this command */
+} settings;
+
+static int64_t node_timeout_limit_ms; /* 0 = none */
+
+static bool has_password(const char *urls)
+{
+    return urls && (strchr(urls, '@') || strcasestr(urls, "password="));
+}
+
+/* An env file may leave blanks, a CR or quotes around a path. A file that really has such a name comes first. */
+static const char *path_from_environment(const char *name)
+{
+    static const char padding[] = " \t\r\n\"'";
+    static char path[PATH_MAX];
+    const char *value = getenv(name);
+
+    if (!value || access(value, F_OK) == 0 || strlen(value) >= sizeof path)
+        return value;
+    char *end = stpcpy(path, value + strspn(value, padding));
+    while (end > path && strchr(padding, end[-1]))
+        *--end = '\0';
+    return *path ? path : NULL;
+}
+
+/* The functions below return 0, or the exit status after they have said what is wrong. */
+
+static int file_result(const char *file, int rc, const rl_read_error *error)
+{
+    if (rc == RL_OK)
+        return 0;
+    if (strstr(file, "://")) /* not repeated: it may contain a password */
+        say("expected a file name, but got a URL; put URLs in the file, or in REDLATCH_URLS");
+    else
+        say("%s: %s", file, rc == RL_E_NO_MEMORY ? strerror(ENOMEM) : error->text);
+    return rc == RL_E_NO_MEMORY ? EXIT_SYSTEM : EXIT_CONFIG;
+}
+
+static int read_config(const char *name, bool with_urls)
+{
+    rl_read_error error = {.size = sizeof error};
+    int rc = RL_E_NO_MEMORY;
+
+    settings.source = name;
+    settings.kind = FROM_CONFIG;
+    settings.config = name;
+    settings.config_text = malloc(RL_MAX_INPUT);
+    if (settings.config_text)
+        rc = rl_options_read_with(name, &settings.options, settings.config_text, RL_MAX_INPUT, with_urls ? &settings.urls : NULL,
+                                  &error);
+    return file_result(name, rc, &error);
+}
+
+static int read_url_file(const char *path)
+{
+    rl_read_error error = {.size = sizeof error};
+
+    settings.source = path;
+    settings.kind = FROM_URL_FILE;
+    settings.urls = settings.url_text = malloc(RL_MAX_INPUT);
+    return file_result(path, settings.url_text ? rl_urls_read(path, settings.url_text, RL_MAX_INPUT, &error) : RL_E_NO_MEMORY,
+                       &error);
+}
+
+static int refuse_to_inherit(const char *why)
+{
+    say("no servers given, and the enclosing command's settings cannot be inherited: %s", why);
+    return EXIT_CONFIG;
+}
+
+/* The options are passed by value, so a file that has changed since can only change the URLs. */
+static int inherit(void)
+{
+    struct inheritance *from = &settings.inherited;
+    int code = 0;
+
+    if (from->config) {
+        code = read_config(from->config, true);
+    } else if (from->urls_file) {
+        code = read_url_file(from->urls_file);
+    } else {
+        settings.kind = FROM_TEXT;
+        settings.source = INHERIT_VARIABLE;
+        settings.urls = from->urls;
+    }
+    if (code || !settings.urls)
+        return refuse_to_inherit(from->refusal ? from->refusal : "its URLs cannot be read");
+    settings.config = NULL;
+    settings.options = from->options;
+    settings.options.tls = &from->tls;
+    return 0;
+}
+
+/* Nothing names the servers. An enclosing command comes before REDLATCH_CONFIG, unless that was changed under it. */
+static int read_fallback(void)
+{
+    static char copy[INHERIT_SIZE]; /* rotation_start keeps a path in it */
+    const char *config = path_from_environment("REDLATCH_CONFIG"), *text = getenv(INHERIT_VARIABLE);
+    struct inheritance *from = &settings.inherited;
+
+    if (text && *text) {
+        *from = (struct inheritance){.options = settings.options, .tls.size = sizeof from->tls};
+        if ((size_t)snprintf(copy, sizeof copy, "%s", text) >= sizeof copy || !inherit_decode(copy, from))
+            return refuse_to_inherit(INHERIT_VARIABLE " is damaged, or from a later version");
+        if (!config || !*config || (from->config_variable && strcmp(from->config_variable, getenv("REDLATCH_CONFIG")) == 0))
+            return inherit();
+    }
+    if (!config || !*config) {
+        say("no servers given; use --urls redis://HOST, --urls-file or --config, or set REDLATCH_URLS, REDLATCH_URLS_FILE or "
+            "REDLATCH_CONFIG");
+        return EXIT_CONFIG;
+    }
+    int code = read_config(config, true);
+    if (code || settings.urls)
+        return code;
+    say("%s: no urls in this file, which REDLATCH_CONFIG names; add the key", config);
+    return EXIT_CONFIG;
+}
+
+static int read_sources(const struct options *options)
+{
+    if (has_password(options->urls)) { /* not repeated: it may be what is wrong */
+        say("--urls: other users can read a password on the command line; use --urls-file or REDLATCH_URLS");
+        return EXIT_CONFIG;
+    }
+    int code = options->config ? read_config(options->config, !options->urls && !options->urls_file) : 0;
+    if (code || settings.urls)
+        return code;
+    const char *file = options->urls_file ? options->urls_file : path_from_environment("REDLATCH_URLS_FILE");
+    if (!options->urls && file && *file)
+        return read_url_file(file);
+    settings.kind = FROM_TEXT;
+    settings.source = options->urls ? "--urls" : "REDLATCH_URLS";
+    settings.urls = options->urls ? options->urls : getenv("REDLATCH_URLS");
+    if (settings.urls && (*settings.urls || options->urls))
+        return 0;
+    if (!options->config)
+        return read_fallback();
+    say("%s: no urls in this file%s; add the key, or use --urls, --urls-file or REDLATCH_URLS", options->config,
+        getenv(INHERIT_VARIABLE) ? ", and with --config nothing is inherited from the enclosing command" : "");
+    return EXIT_CONFIG;
+}
+
+static void apply_tls_flags(const struct options *options)
+{
+    rl_tls *tls = &settings.tls;
+
+    *tls = settings.options.tls ? *settings.options.tls : (rl_tls){.size = sizeof *tls};
+    tls->ca_file = options->ca_file ? options->ca_file : tls->ca_file;
+    tls->ca_dir = options->ca_dir ? options->ca_dir : tls->ca_dir;
+    tls->cert_file = options->cert_file ? options->cert_file : tls->cert_file;
+    tls->key_file = options->key_file ? options->key_file : tls->key_file;
+    tls->server_name = options->server_name ? options->server_name : tls->server_name;
+    tls->verify = options->verify ? (uint32_t)options->verify - 1 : tls->verify;
+    tls->min_version = options->min_version ? (uint32_t)options->min_version : tls->min_version;
+    settings.options.tls = tls;
+
+    const char *urls = settings.urls;
+    bool secured = strcasestr(urls, "rediss://") || strcasestr(urls, "valkeys://") || strcasestr(urls, "rediss+") ||
+                   strcasestr(urls, "valkeys+");
+    if ((tls->ca_file || tls->ca_dir || tls->cert_file) && !secured && !strcasestr(urls, "ssl=") && !strcasestr(urls, "tls="))
+        say("warning: the TLS settings have no effect, because no URL starts with rediss://");
+}
+
+static void apply_flags(const struct options *options)
+{
+    rl_options *o = &settings.options;
+
+    if (options->trust)
+        o->trust = (uint32_t)options->trust;
+    if (!o->trust && options->command & (WAIT | BREAK | UNLOCK))
+        o->trust = RL_TRUST_ALL; /* they have no use for a canary, and so write none */
+    if (options->vouch && o->trust <= RL_TRUST_ALL)
+        o->trust = RL_TRUST_AUTO; /* or there would be nothing to vouch for */
+    if (options->node_timeout_ms)
+        o->node_timeout_ms = options->node_timeout_ms;
+    if (options->max_ttl_ms)
+        o->max_ttl_ms = options->max_ttl_ms;
+    if (options->prefix)
+        o->prefix = options->prefix;
+    if (options->address_map)
+        o->address_map = options->address_map;
+    if (options->proxy)
+        o->proxy = 1;
+    apply_tls_flags(options);
+    settings.passed_on = *o;
+    if (node_timeout_limit_ms && !options->node_timeout_ms && o->node_timeout_ms > node_timeout_limit_ms)
+        o->node_timeout_ms = node_timeout_limit_ms;
+}
+
+static const char *file_at_fault(int fault)
+{
+    const rl_tls *tls = &settings.tls;
+
+    if (fault == RL_FAULT_TLS_CA)
+        return tls->ca_file ? tls->ca_file : tls->ca_dir;
+    if (fault == RL_FAULT_TLS_KEY && tls->key_file)
+        return tls->key_file;
+    return fault == RL_FAULT_TLS_CERT || fault == RL_FAULT_TLS_KEY ? tls->cert_file : NULL;
+}
+
+static bool urls_conflict_with(uint32_t verify)
+{
+    rl_options options = settings.options;
+    rl_tls tls = settings.tls;
+
+    tls.verify = verify;
+    options.tls = &tls;
+    return rl_find_fault(settings.urls, &options, NULL, NULL) == RL_FAULT_URL_TLS_CONFLICT;
+}
+
+/* The library takes "full" for the default, and lets a query override it. A query that does so agrees with exactly one weaker mode. */
+static bool urls_weaken_tls(void)
+{
+    return urls_conflict_with(RL_TLS_VERIFY_CHAIN) != urls_conflict_with(RL_TLS_VERIFY_NONE);
+}
+
+static int new_client(const struct options *options, rl_client **ret_client)
+{
+    size_t at = SIZE_MAX;
+
+    if (options->verify == 1 + RL_TLS_VERIFY_FULL && urls_weaken_tls()) {
+        say("%s: a URL's query weakens certificate verification, which contradicts --verify full", settings.source);
+        return EXIT_CONFIG;
+    }
+    int rc = rl_client_new(settings.urls, &settings.options, ret_client, &at);
+
+    if (rc == RL_OK && (rc = rl_client_log(*ret_client, RL_MAX_NODES, RL_LOG_UNLISTED_SENTINELS)) == RL_OK)
+        return 0;
+    rl_client_free(*ret_client);
+    *ret_client = NULL;
+    int fault = rl_find_fault(settings.urls, &settings.options, NULL, NULL);
+    const char *file = file_at_fault(fault), *why = fault ? rl_strfault(fault) : rl_last_error();
+    if (file)
+        say("%s: %s", file, access(file, R_OK) != 0 ? strerror(errno) : why);
+    else if (at == SIZE_MAX)
+        say("%s: %s", settings.config ? settings.config : "invalid settings", why);
+    else if (settings.kind == FROM_TEXT)
+        say("%s, character %zu: %s", settings.source, at + 1, why);
+    else
+        say("%s: %s", settings.source, why);
+    return rc == RL_E_NO_MEMORY ? EXIT_SYSTEM : EXIT_CONFIG;
+}
+
+int servers_client(const struct options *options, rl_client **ret_client)
+{
+    rl_options_init(&settings.options);
+    settings.options.node_timeout_ms = 1000;
+    settings.options.queue = RL_QUEUE_ON;
+    settings.options.fence = RL_FENCE_QUORUM;
+    int code = read_sources(options);
+    if (!code) {
+        apply_flags(options);
+        code = new_client(options, ret_client);
+    }
+    if (code)
+        servers_close(NULL);
+    else if (settings.kind != FROM_TEXT && options->command & (RUN | ELECT | LOCK | WAIT))
+        rotation_start(*ret_client, settings.source, settings.kind == FROM_CONFIG);
+    return code;
+}
+
+int servers_second_client(const rl_options *options, rl_client **ret_client)
+{
+    return rl_client_new(settings.urls, options, ret_client, NULL);
+}
+
+void servers_limit_node_timeout(int64_t limit_ms)
+{
+    node_timeout_limit_ms = limit_ms;
+}
+
+static void free_text(char *text)
+{
+    if (text)
+        explicit_bzero(text, RL_MAX_INPUT); /* passwords */
+    free(text);
+}
+
+void servers_close(rl_client *client)
+{
+    rotation_stop();
+    rl_client_free(client);
+    free_text(settings.config_text);
+    free_text(settings.url_text);
+    memset(&settings, 0, sizeof settings);
+}
+
+const rl_options *servers_settings(void)
+{
+    return &settings.options;
+}
+
+const char *servers_urls(void)
+{
+    return settings.urls;
+}
+
+const char *servers_name_fault(const char *name)
+{
+    rl_request request;
+
+    rl_request_init(&request);
+    request.name = name;
+    request.name_len = strlen(name);
+    int fault = rl_find_fault(settings.urls, &settings.options, &request, NULL);
+    if (fault == RL_FAULT_NAME)
+        return "a lock name must have 1 to 512 bytes";
+    return fault == RL_FAULT_NAME_KEPT ? rl_strfault(fault) : NULL;
+}
+
+const char *servers_election_fault(const rl_election_options *election)
+{
+    int fault = rl_election_find_fault(settings.urls, &settings.options, election);
+
+    return fault ? rl_strfault(fault) : NULL;
+}
+
+/* The path of the URL file or config file. A config file's name is looked up as rl_options_read_with does it, because a nested command
+ * may have another HOME. */
+static const char *source_path(char path[PATH_MAX])
+{
+    const char *home = secure_getenv("HOME");
+
+    if (settings.kind != FROM_CONFIG || strchr(settings.source, '/'))
+        return settings.source;
+    if (!home || snprintf(path, PATH_MAX, "%s/.config/redlatch/%s.conf", home, settings.source) >= PATH_MAX ||
+        access(path, F_OK) != 0)
+        snprintf(path, PATH_MAX, "/etc/redlatch/%s.conf", settings.source);
+    return path;
+}
+
+/* A pipe is empty by now, and the name of a descriptor means something else in another process. */
+static bool can_be_read_again(const char *path)
+{
+    static const char *const descriptors[] = {"/dev/stdin", "/dev/fd/", "/proc/self/"};
+    struct stat info;
+
+    for (size_t i = 0; i < sizeof descriptors / sizeof *descriptors; i++)
+        if (strncmp(path, descriptors[i], strlen(descriptors[i])) == 0)
+            return false;
+    return stat(path, &info) == 0 && S_ISREG(info.st_mode);
+}
+
+void servers_describe(char ret[INHERIT_SIZE])
+{
+    struct inheritance to = {.config_variable = getenv("REDLATCH_CONFIG"), .options = settings.passed_on, .tls = settings.tls};
+    char buffer[PATH_MAX];
+    const char *path = settings.kind == FROM_TEXT ? NULL : source_path(buffer);
+
+    if (path && can_be_read_again(path))
+        *(settings.kind == FROM_CONFIG ? &to.config : &to.urls_file) = path;
+    else if (!has_password(settings.urls))
+        to.urls = settings.urls;
+    else
+        to.refusal = "its URLs have a password, which is passed on only in a regular file; give it --urls-file or --config";
+    inherit_encode(&to, ret);
+}
+
+bool servers_pass_on(const char *description)
+{
+    if (has_password(getenv("REDLATCH_URLS")))
+        unsetenv("REDLATCH_URLS");
+    return setenv(INHERIT_VARIABLE, description, 1) == 0;
+}
+
+void servers_hide(void)
+{
+    static char description[INHERIT_SIZE];
+
+    servers_describe(description);
+    if (!servers_pass_on(description))
+        unsetenv(INHERIT_VARIABLE);
+}

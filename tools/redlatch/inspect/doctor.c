@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: MIT */
+/* doctor.c - `redlatch doctor`: asks the servers all that may put locks at risk, and says what mends it, the worst first.
+ *
+ * --pin: no library can notice that two clients differ in their servers or quorum, and then do not exclude each other. So the settings are
+ * kept as the label of a lock that nobody releases, and every later doctor compares them with its own. */
+#include "common/cause.h"
+#include "common/clock.h"
+#include "common/commands.h"
+#include "common/servers.h"
+#include "holders.h"
+#include "terminal/escape.h"
+#include "terminal/json.h"
+#include "terminal/say.h"
+#include "terminal/wrap.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define PIN "doctor:pin" /* the name of that lock */
+#define PIN_MS RL_MAX_TTL_MS
+
+enum { TEXT = 400, MOST = 48 * RL_MAX_NODES }; /* more than there can be */
+enum { GROUP_SIZE = (MOST + 1) * (TEXT + 2) };
+
+static struct found {
+    int severity; /* enum rl_severity */
+    bool young;   /* RL_FINDING_YOUNG, whose text differs by a second or two among servers that started together */
+    bool printed;
+    char server[TEXT], text[TEXT], advice[TEXT];
+} found[MOST];
+static size_t count;
+
+static void add(int severity, const char *server, const char *text, const char *advice)
+{
+    const char *host = strstr(server, "://");
+
+    if (count == MOST)
+        return;
+    found[count] = (struct found){.severity = severity};
+    snprintf(found[count].server, TEXT, "%s", host ? host + 3 : server);
+    snprintf(found[count].text, TEXT, "%s", text);
+    snprintf(found[count++].advice, TEXT, "%s", advice);
+}
+
+/* ---- What the library finds ------------------------------------------------------------------------------------------------------------ */
+
+/* A server that works may still have something to report, such as a grace period or waiters that must poll. */
+static void add_node(const rl_node_result *node, int rc)
+{
+    const char *text = *node->cause ? node->cause : rl_stroutcome(node->outcome);
+    const char *server = *node->server ? node->server : node->node;
+    char advice[TEXT];
+
+    if (node->outcome != RL_NODE_YES)
+        add(rc ? RL_SEVERITY_ERROR : RL_SEVERITY_WARNING, server, text, cause_advice(node, advice, sizeof advice));
+    else if (*node->text)
+        add(RL_SEVERITY_NOTE, server, text, "");
+}
+
+/* Returns the status of the check. */
+static int check(rl_client *client, rl_report *report)
+{
+    int rc = rl_client_check(client, report);
+    rl_finding finding = {.size = sizeof finding};
+    rl_node_result node = {.size = sizeof node};
+
+    for (size_t i = 0; rl_report_node(report, i, &node) == RL_OK; i++)
+        add_node(&node, rc);
+    for (size_t i = 0; rl_report_finding(report, i, &finding) == RL_OK; i++) {
+        add(finding.severity, *finding.server ? finding.server : finding.node, finding.text, finding.advice);
+        found[count - 1].young = finding.code == RL_FINDING_YOUNG;
+    }
+    return rc;
+}
+
+/* ---- How long the servers take ---------------------------------------------------------------------------------------------------------- */
+
+static int by_size(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* By looking at a lock, which runs a script as acquiring does. */
+static void measure(rl_client *client, rl_report *report, int64_t samples, int64_t node_timeout_ms)
+{
+    int64_t(*us)[RL_MAX_NODES] = calloc((size_t)samples, sizeof *us), slowest = 0,
+    *sorted = calloc((size_t)samples, sizeof *sorted);
+    char text[TEXT], advice[TEXT], server[TEXT] = "";
+    int trips = 3; /* of a new client; discovery takes two more */
+
+    for (int64_t i = 0; us && sorted && i < samples; i++) {
+        int ignored = rl_inspect(client, PIN, strlen(PIN), report);
+        (void)ignored;
+        for (size_t k = 0; k < rl_report_count(report); k++) {
+            rl_node_result node = {.size = sizeof node};
+            us[i][k] = rl_report_node(report, k, &node) == RL_OK && node.rtt_us >= 0 ? node.rtt_us : node_timeout_ms * 1000;
+        }
+    }
+    for (size_t k = 0; us && sorted && k < rl_report_count(report); k++) {
+        rl_node_result node = {.size = sizeof node};
+        for (int64_t i = 0; i < samples; i++)
+            sorted[i] = us[i][k];
+        qsort(sorted, (size_t)samples, sizeof *sorted, by_size);
+        if (sorted[samples * 99 / 100] >= slowest && rl_report_node(report, k, &node) == RL_OK) {
+            slowest = sorted[samples * 99 / 100];
+            snprintf(server, sizeof server, "%s", node.node);
+            trips = *node.server ? 5 : 3;
+        }
+    }
+    free(us);
+    free(sorted);
+    double p99 = (double)slowest / 1000;
+    snprintf(text, sizeof text, "p99 latency is %.1f ms (slowest server)", p99);
+    snprintf(advice, sizeof advice, "use a node timeout of at least %.0f ms and a ttl (and max_ttl_ms) of at least %.0f ms",
+             (trips + 1) * p99 > 50 ? (trips + 1) * p99 : 50, 20 * p99 > 10 ? 20 * p99 : 10);
+    add(3 * p99 > (double)node_timeout_ms ? RL_SEVERITY_WARNING : RL_SEVERITY_NOTE, server, text, advice);
+}
+
+/* ---- What all clients must agree on ------------------------------------------------------------------------------------------------------- */
+
+static void describe(const rl_options *settings, size_t servers, char *ret, size_t size)
+{
+    unsigned quorum = settings->quorum ? settings->quorum : (unsigned)servers / 2 + 1;
+    snprintf(ret, size, "servers=%zu quorum=%u fence=%s", servers, quorum, rl_strfence((int)settings->fence));
+}
+
+static void compare(rl_client *client, rl_report *report, const char *ours)
+{
+    int ignored = rl_inspect(client, PIN, strlen(PIN), report);
+    char text[TEXT];
+    bool any = false;
+
+    (void)ignored;
+    for (size_t i = 0; i < rl_report_count(report); i++) {
+        rl_node_result node = {.size = sizeof node};
+        if (rl_report_node(report, i, &node) != RL_OK || !*node.holder_label)
+            continue;
+        any = true;
+        snprintf(text, sizeof text, "pinned settings are %s, but this client uses %s", node.holder_label, ours);
+        if (strcmp(node.holder_label, ours) != 0)
+            add(RL_SEVERITY_ERROR, node.node, text,
+                "give all clients the same settings (--config), then run 'redlatch doctor --pin'");
+    }
+    if (!any)
+        add(RL_SEVERITY_NOTE, "all", "no settings are pinned, so clients cannot be checked against each other",
+            "run 'redlatch doctor --pin'");
+}
+
+/* Takes the place of what was pinned before. Returns the exit status. */
+static int replace_pin(rl_client *client, rl_report *report, const char *ours)
+{
+    struct holder holder;
+    rl_request request;
+    rl_lock *lock;
+    int rc = rl_inspect(client, PIN, strlen(PIN), report);
+
+    holder_read(report, &holder);
+    if (*holder.token && rl_lock_import(client, PIN, strlen(PIN), holder.token, 0, &lock) == RL_OK)
+        rl_release(lock);
+    rl_request_init(&request);
+    request.name = PIN;
+    request.name_len = strlen(PIN);
+    request.ttl_ms = PIN_MS;
+    request.label = ours;
+    request.fence = RL_FENCE_NONE;
+    rc = rl_acquire_with(client, &request, report, &lock);
+    if (rc)
+        return say_failure("--pin", rc, report);
+    rl_lock_free(lock);
+    say("pinned for a year: %s", ours);
+    return 0;
+}
+
+/* The pin has a client of its own, so that the findings are about the user's settings. It outlasts every lock, and forgetting it does
+ * no harm. */
+static int pin(rl_report *report, const char *ours)
+{
+    rl_options settings = *servers_settings();
+    rl_client *client;
+
+    settings.trust = RL_TRUST_ALL;
+    settings.max_ttl_ms = 0;
+    settings.lock_delay_ms = 0;
+    int rc = servers_second_client(&settings, &client);
+    if (rc)
+        return say_failure("--pin", rc, NULL);
+    int code = replace_pin(client, report, ours);
+    int ignored = rl_inspect(client, PIN, strlen(PIN), report); /* This waits until the servers beyond the quorum have it, too. */
+    (void)ignored;
+    rl_client_free(client);
+    return code;
+}
+
+/* ---- The command ---------------------------------------------------------------------------------------------------------------------------- */
+
+static const char *const words[] = {"", "note", "warning", "FAULT"};
+
+static const char *shared_text(const struct found *one)
+{
+    return one->young ? "server started recently and may have lost held locks" : one->text;
+}
+
+/* Prints a text from the column that the cursor is in. */
+static void print_paragraph(const char *text, size_t column)
+{
+    static char escaped[4 * GROUP_SIZE];
+
+    print_wrapped(stdout, escape(escaped, sizeof escaped, text, strlen(text), ""), column, column, terminal_columns(STDOUT_FILENO));
+}
+
+/* One paragraph for all servers that share the finding. */
+static void print_group(struct found *first)
+{
+    static char text[GROUP_SIZE];
+    char *end = text;
+
+    for (struct found *one = first; one < found + count; one++) {
+        if (one->severity != first->severity || strcmp(shared_text(one), shared_text(first)) != 0 ||
+            strcmp(one->advice, first->advice) != 0)
+            continue;
+        end = stpcpy(stpcpy(end, one == first ? "" : ", "), one->server);
+        one->printed = true;
+    }
+    stpcpy(stpcpy(end, ": "), shared_text(first));
+    print_paragraph(text, (size_t)printf("%-8s ", words[first->severity]));
+    if (*first->advice)
+        print_paragraph(first->advice, (size_t)printf("         -> "));
+}
+
+static void print_json(const struct found *one)
+{
+    json_open(NULL, '{');
+    json_text("severity", words[one->severity]);
+    json_text("server", one->server);
+    json_text("text", one->text);
+    json_text("advice", one->advice);
+    json_close('}');
+}
+
+/* Returns the exit status. */
+static int conclude(const struct options *options, int rc)
+{
+    int worst = 0;
+
+    if (options->json) {
+        json_open(NULL, '{');
+        json_open("findings", '[');
+    }
+    for (int severity = RL_SEVERITY_ERROR; severity >= RL_SEVERITY_NOTE; severity--)
+        for (size_t i = 0; i < count; i++) {
+            if (found[i].severity != severity)
+                continue;
+            worst = severity > worst ? severity : worst;
+            if (options->json)
+                print_json(&found[i]);
+            else if (!options->quiet && !found[i].printed)
+                print_group(&found[i]);
+        }
+    if (options->json) {
+        json_close(']');
+        json_close('}');
+    }
+    return rc == RL_E_NO_QUORUM ? EXIT_UNAVAILABLE : worst == RL_SEVERITY_ERROR ? 2 : worst == RL_SEVERITY_WARNING;
+}
+
+int doctor_command(struct options *options)
+{
+    rl_client *client;
+    rl_report *report;
+    char ours[RL_MAX_LABEL + 1];
+
+    if (options->operands[0])
+        return say("doctor: takes no NAME"), EXIT_USAGE;
+    int code = servers_client(options, &client);
+    if (code)
+        return code;
+    if (rl_report_new(&report))
+        return EXIT_SYSTEM;
+    int rc = check(client, report);
+    if (rc == RL_OK) {
+        if (options->clock_ms) { /* the second check knows how far the clocks have moved since the first */
+            nanosleep((struct timespec[]){timespec_of_ms(options->clock_ms)}, NULL);
+            count = 0;
+            rc = check(client, report);
+        }
+        describe(servers_settings(), rl_report_count(report), ours, sizeof ours);
+        code = options->pin ? pin(report, ours) : 0;
+        compare(client, report, ours);
+        measure(client, report, options->samples, servers_settings()->node_timeout_ms);
+    }
+    rl_report_free(report);
+    servers_close(client);
+    return code ? code : conclude(options, rc);
+}

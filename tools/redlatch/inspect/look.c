@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: MIT */
+/* look.c - inspects a lock, and merges the servers' answers into words. */
+#include "look.h"
+
+#include "common/servers.h"
+
+#include <stdio.h>
+#include <string.h>
+
+int look_at(rl_client *client, const char *name, size_t length, rl_report *report, struct look *ret)
+{
+    *ret = (struct look){.name = name, .name_len = length, .report = report};
+    ret->rc = rl_inspect(client, name, length, report);
+    holder_read(report, &ret->holder);
+    return ret->rc;
+}
+
+void look_for_holders(rl_client *client, struct look *look)
+{
+    holders_find(client, look->name, look->name_len, look->report, &look->all);
+    holders_find_waits(client, look->name, look->name_len, &look->all);
+    look->holder = look->all.main;
+}
+
+/* Held by whom most servers name, if those are a majority. */
+const char *look_state(const struct look *look)
+{
+    if (look->rc == RL_OK)
+        return "free";
+    if (look->rc != RL_BUSY)
+        return "unknown";
+    if (!look->holder.servers)
+        return "being passed on";
+    return look->holder.servers > rl_report_count(look->report) / 2 ? "held" : "undecided";
+}
+
+rl_node_result look_server(const struct look *look, size_t i)
+{
+    rl_node_result node = {.size = sizeof node};
+    if (rl_report_node(look->report, i, &node) == RL_OK && strstr(node.node, "://"))
+        node.node = strstr(node.node, "://") + 3;
+    return node;
+}
+
+const char *count_holders(const struct holders *holders, const char *separator, char text[COUNTS_SIZE])
+{
+    size_t readers = 0, permits = 0;
+    int length = 0;
+
+    for (size_t i = 0; i < holders->held; i++) {
+        readers += holders->at[i].mode == MODE_SHARED;
+        permits += holders->at[i].mode == MODE_PERMIT;
+    }
+    *text = '\0';
+    if (readers)
+        length = snprintf(text, COUNTS_SIZE, "%zu reader%s%s", readers, readers == 1 ? "" : "s", permits ? separator : "");
+    if (permits)
+        snprintf(text + length, COUNTS_SIZE - (size_t)length, "%zu permit%s", permits, permits == 1 ? "" : "s");
+    return text;
+}
+
+int64_t look_grantable_ms(const struct look *look)
+{
+    size_t servers = rl_report_count(look->report),
+           quorum = servers_settings()->quorum ? servers_settings()->quorum : servers / 2 + 1;
+    int64_t longest = 0;
+
+    for (size_t i = 0; i < servers; i++) {
+        int64_t ms = look_server(look, i).grace_elapsed_ms ? look_server(look, i).grace_elapsed_ms : INT64_MAX;
+        size_t granting = 0;
+
+        for (size_t j = 0; j < servers; j++)
+            granting += !look_server(look, j).grace_elapsed_ms || look_server(look, j).grace_elapsed_ms >= ms;
+        if (granting >= quorum && ms > longest)
+            longest = ms;
+    }
+    return longest == INT64_MAX ? -1 : longest;
+}
+
+const char *wait_words(const struct holder *holder, const char *before, char text[WAIT_TEXT])
+{
+    char more[32] = "";
+
+    if (!*holder->waits_for)
+        return "";
+    if (holder->wanted_names > 1)
+        snprintf(more, sizeof more, " and %u more", holder->wanted_names - 1);
+    snprintf(text, WAIT_TEXT, "%swaits for %s%s%s", before, holder->waits_for, more, holder->deadlocked ? " (DEADLOCK)" : "");
+    return text;
+}
+
+struct table look_table(void)
+{
+    static const char *const names[] = {"NAME", "STATE", "HOLDER", "ID", "FENCE", "EXPIRES", "WAITING"};
+    enum { ID = 3, FENCE = 4 };
+
+    return (struct table){.columns = sizeof names / sizeof *names, .names = names, .optional = 1U << ID | 1U << FENCE};
+}
+
+void look_add_row(struct table *table, const struct look *look)
+{
+    struct holder copy = look->holder, *holder = &copy;
+    char wait[WAIT_TEXT], counts[COUNTS_SIZE];
+
+    table_add_header(table);
+    table_add(table, look->name, look->name_len);
+    count_holders(&look->all, ", ", counts);
+    table_addf(table, "%s", holder->deadlocked ? "DEADLOCK" : *counts ? counts : look_state(look));
+    holder->deadlocked = false; /* the state says it */
+    if (holder->others)
+        table_addf(table, "%s and %u more%s", *holder->label ? holder->label : "-", holder->others, wait_words(holder, ", ", wait));
+    else
+        table_addf(table, "%s%s", *holder->label ? holder->label : "-", wait_words(holder, ", ", wait));
+    table_addf(table, "%s", *holder->id ? holder->id : "-");
+    if (holder->fence)
+        table_addf(table, "%lld", (long long)holder->fence);
+    else
+        table_addf(table, "-");
+    table_add_time(table, holder->left_ms);
+    table_addf(table, "%u", holder->waiting);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* look.h - a look at one lock, and the words and table cells that describe it. */
+#ifndef TOOL_LOOK_H
+#define TOOL_LOOK_H
+
+#include "holders.h"
+#include "terminal/table.h"
+
+#include <redlatch.h>
+
+enum { COUNTS_SIZE = 64, WAIT_TEXT = 160 };
+
+struct look {
+    const char *name;
+    size_t name_len;
+    int rc; /* of rl_inspect */
+    struct holder holder;
+    struct holders all; /* only after look_for_holders */
+    rl_report *report;
+};
+
+/* Returns the status of rl_inspect. The look refers to the name and the report. */
+int look_at(rl_client *client, const char *name, size_t length, rl_report *report, struct look *ret);
+
+/* Adds all holders, and what they wait for. The caller frees look->all. */
+void look_for_holders(rl_client *client, struct look *look);
+
+const char *look_state(const struct look *look);
+
+/* One server's answer. Its URL has no scheme. */
+rl_node_result look_server(const struct look *look, size_t i);
+
+/* Returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
+int64_t look_grantable_ms(const struct look *look);
+
+/* Describes the readers and permits, as in "1 reader, 2 permits". Returns text, which is empty if there are none. */
+const char *count_holders(const struct holders *holders, const char *separator, char text[COUNTS_SIZE]);
+
+/* "waits for NAME" after `before`, or "" if the holder is not known to wait. */
+const char *wait_words(const struct holder *holder, const char *before, char text[WAIT_TEXT]);
+
+/* An empty table of locks, and a lock's row in it. */
+struct table look_table(void);
+void look_add_row(struct table *table, const struct look *look);
+
+#endif

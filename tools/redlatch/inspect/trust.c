@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* trust.c - `redlatch trust --vouch`: after a restart of all servers, the operator says that no lock is held. */
+#include "common/cause.h"
+#include "common/commands.h"
+#include "common/servers.h"
+#include "terminal/say.h"
+
+#include <stdio.h>
+
+int trust_command(struct options *options)
+{
+    rl_client *client;
+    rl_report *report;
+    char line[1000];
+
+    if (!options->vouch || options->operands[0])
+        return say("trust: expected --vouch and no NAME"), EXIT_USAGE;
+    int code = servers_client(options, &client);
+    if (code)
+        return code;
+    if (rl_report_new(&report))
+        return EXIT_SYSTEM;
+    if (!say_ask(options->yes,
+                 "A lock that is still held could be granted twice. Are you sure that none is held on these servers?")) {
+        code = EXIT_USAGE;
+    } else {
+        int rc = rl_client_vouch(client, report);
+        rl_report_format(report, line, sizeof line);
+        if (rc)
+            code = say_failure("trust", rc, report);
+        else
+            say_if_verbose("trusted: %s", line);
+    }
+    rl_report_free(report);
+    servers_close(client);
+    return code;
+}

@@ -1,0 +1,358 @@
+/* SPDX-License-Identifier: MIT */
+/* keeper.c - the process that holds the lock while the command runs: see run.h. Whatever happens to the lease, the front or the command, it
+ * ends the command's whole tree before the lease can end: first with a signal that can be acted on, at last with SIGKILL. */
+#include "lease.h"
+#include "run.h"
+
+#include "cgroup.h"
+#include "common/cause.h"
+#include "common/clock.h"
+#include "common/servers.h"
+#include "terminal/say.h"
+#include "tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define NEVER INT64_MAX
+enum { TWICE_MS = 2000, LONGEST_PAUSE_MS = 500 };
+
+struct keeper {
+    const struct run *run;
+    struct lease lease;
+    pid_t child;
+    int gate;                  /* the command waits at its other end */
+    int children, timer, lost; /* descriptors for poll */
+    int front;                 /* the socket; -1 = the front is gone */
+    int status;                /* of the command, as waitpid tells it */
+    bool confined;             /* the command has a cgroup of its own */
+    bool ended;                /* it has one */
+    bool empty;                /* nothing is left of the tree */
+    bool told;                 /* somebody has sent a signal to end it */
+    bool must_end;             /* the front got such a signal, or is gone: no term follows */
+    bool late;                 /* it was ended because of the lease */
+    timer_t resume;            /* sends us SIGCONT, in case we are stopped when it is time to kill */
+    int64_t deadline;          /* that time, as of the last look at the lease */
+    int64_t taken_at;
+    int64_t kill_at, asked_at; /* NEVER; the last signal to end it */
+    int64_t pause_ms;          /* between two kills: some cannot be killed, or not yet */
+};
+
+/* ---- Ending the command ---------------------------------------------------------------------------------------------------------- */
+
+/* Asks the whole tree to end, and gives it the time of grace. */
+static void end_tree(struct keeper *k, const char *why)
+{
+    int64_t at = now_ms() + k->run->options->grace_ms;
+
+    if (k->kill_at != NEVER)
+        return;
+    say_if_verbose("%s: stopping the command: %s", k->run->name, why);
+    k->kill_at = at;
+    tree_signal((int)k->run->options->signal, k->ended ? 0 : k->child);
+    tree_signal(SIGCONT, k->ended ? 0 : k->child); /* a stopped one could not act on it */
+}
+
+/* One nanosecond is added because a time of 0 would disarm the timer. */
+static struct itimerspec once_at(int64_t at)
+{
+    struct itimerspec timer = {.it_value = timespec_of_ms(at)};
+
+    timer.it_value.tv_nsec++;
+    return timer;
+}
+
+/* The kernel continues a stopped process for the SIGCONT of a timer, too. So the deadline holds even if the front is stopped as well. */
+static void resume_at(const struct keeper *k, int64_t at)
+{
+    struct itimerspec timer = once_at(at);
+
+    timer_settime(k->resume, TIMER_ABSTIME, &timer, NULL);
+}
+
+/* Does what the lease demands now. Returns when to look again. */
+static int64_t guard(struct keeper *k)
+{
+    int64_t now = now_ms(), until = now + lease_remaining_ms(&k->lease); /* in this order, never too late */
+    int64_t ask_at = until - k->run->margin_ms - k->run->options->grace_ms, kill_at = until - k->run->margin_ms;
+
+    if (now >= k->deadline) /* the front may be killing already, so a renewal at the last moment changes nothing */
+        ask_at = kill_at = k->deadline;
+    k->deadline = kill_at;
+    resume_at(k, kill_at > now ? kill_at : now + k->run->margin_ms / 4);
+    atomic_store(&k->run->shared->held_until, until);
+    if (!k->late && (now >= ask_at || lease_must_stop(&k->lease))) {
+        k->late = true;
+        end_tree(k, "the lease could not be renewed");
+    }
+    kill_at = kill_at < k->kill_at ? kill_at : k->kill_at;
+    if (now >= kill_at) {
+        tree_kill();
+        k->pause_ms = k->pause_ms * 2 < LONGEST_PAUSE_MS ? k->pause_ms * 2 : LONGEST_PAUSE_MS;
+        return now + k->pause_ms;
+    }
+    int64_t tick = now + k->run->options->ttl_ms / 6; /* tells the front of renewals */
+    int64_t next = k->late || ask_at > kill_at ? kill_at : ask_at;
+    return tick < next ? tick : next;
+}
+
+/* ---- What happens ---------------------------------------------------------------------------------------------------------------- */
+
+/* Returns false if there was none. */
+static bool on_message(struct keeper *k)
+{
+    struct signal_message message;
+    ssize_t length = recv(k->front, &message, sizeof message, MSG_DONTWAIT);
+    int64_t now = now_ms();
+
+    if (length < 0 && (errno == EAGAIN || errno == EINTR))
+        return false;
+    bool is_user_signal = length == sizeof message && (message.number == SIGUSR1 || message.number == SIGUSR2);
+    k->must_end = k->must_end || !is_user_signal;
+    if (length != sizeof message) {
+        k->front = -1;
+        end_tree(k, "redlatch was killed");
+        return false;
+    }
+    if (message.typed || k->ended)
+        return true;
+    kill(k->child, message.number); /* not collected yet, so the pid is still its own */
+    if (is_user_signal)
+        return true;
+    k->told = true;
+    if ((message.number == SIGINT || message.number == SIGTERM) && now - k->asked_at < TWICE_MS)
+        end_tree(k, "second signal received");
+    k->asked_at = now;
+    return true;
+}
+
+static void on_child(struct keeper *k)
+{
+    struct signalfd_siginfo info;
+    ssize_t ignored = read(k->children, &info, sizeof info);
+    int status;
+    pid_t pid;
+
+    (void)ignored;
+    while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+        if (pid == k->child) {
+            k->ended = true;
+            k->status = status;
+        }
+    }
+    k->empty = pid < 0 && errno == ECHILD;
+    if (!k->ended || k->empty)
+        return;
+    if (k->told || WIFSIGNALED(k->status) || k->run->options->leftover == LEFTOVER_KILL)
+        end_tree(k, "it exited and left processes running");
+    else
+        say_if_verbose("%s: the command exited and left processes running", k->run->name);
+}
+
+static bool is_over(const struct keeper *k)
+{
+    return k->empty || (k->ended && k->kill_at == NEVER && k->run->options->leftover != LEFTOVER_WAIT);
+}
+
+/* Until the command has ended. */
+static void keep(struct keeper *k)
+{
+    while (!is_over(k)) {
+        struct itimerspec timer = once_at(guard(k));
+        struct pollfd fds[] = {
+            {k->front, POLLIN, 0}, {k->children, POLLIN, 0}, {k->timer, POLLIN, 0}, {k->late ? -1 : k->lost, POLLIN, 0}};
+
+        /* by CLOCK_BOOTTIME, which goes on while the machine sleeps, like the lease */
+        timerfd_settime(k->timer, TFD_TIMER_ABSTIME, &timer, NULL);
+        if (poll(fds, sizeof fds / sizeof *fds, -1) < 0)
+            continue;
+        if (fds[0].revents)
+            on_message(k);
+        if (fds[1].revents)
+            on_child(k);
+    }
+}
+
+/* ---- From the start to the end ----------------------------------------------------------------------------------------------------- */
+
+/* How to end after a loss, where the command has ended like that. */
+static struct end_message lost(const struct keeper *k, struct end_message end, bool in_time)
+{
+    if (k->run->options->exit_lost >= 0)
+        end = (struct end_message){.code = (int)k->run->options->exit_lost};
+    end.lost = true;
+    snprintf(end.words, sizeof end.words, "lost stopped_in_time=%s", in_time ? "yes" : "no");
+    return end;
+}
+
+static _Noreturn void finish(struct keeper *k, struct end_message end)
+{
+    bool keep = k->taken_at && !k->late && !atomic_load(&k->run->shared->not_executed);
+    int64_t keep_ms = keep ? k->taken_at + k->run->options->at_least_ms - now_ms() : 0;
+
+    send(k->run->keeper_socket, &end, sizeof end, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (!lease_end(k->run, &k->lease, keep_ms) && !k->late && k->child) {
+        say("%s: the lock was lost while the command ran%s%s", k->run->name, k->lease.lock ? ": " : "",
+            k->lease.lock ? rl_last_error() : "");
+        end = lost(k, end, false);
+        send(k->run->keeper_socket, &end, sizeof end, MSG_DONTWAIT | MSG_NOSIGNAL);
+    }
+    servers_close(k->lease.client);
+    cgroup_remove();
+    _exit(EXIT_SUCCESS);
+}
+
+/* Starts what will be the command. The first time there is one thread and we are in the caller's process group, which we then leave. */
+static bool start_child(struct keeper *k)
+{
+    int gate[2];
+    pid_t self = getpid();
+    sigset_t all;
+
+    if (pipe2(gate, O_CLOEXEC) != 0 || (k->child = fork()) < 0)
+        return false;
+    if (k->child == 0) {
+        close(gate[1]);
+        close(k->run->keeper_socket);
+        run_child(k->run, self, gate[0]);
+    }
+    close(gate[0]);
+    k->gate = gate[1];
+    k->confined = cgroup_add(k->child);
+    if (k->lease.client)
+        setpgid(k->child, getpgid(k->run->front));
+    setpgid(0, 0);
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    return true;
+}
+
+static bool prepare(struct keeper *k)
+{
+    struct sigevent resume = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGCONT};
+    sigset_t child_ends;
+
+    sigemptyset(&child_ends);
+    sigaddset(&child_ends, SIGCHLD);
+    k->children = signalfd(-1, &child_ends, SFD_CLOEXEC | SFD_NONBLOCK);
+    k->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+    k->lost = k->lease.lock ? rl_lock_lost_fd(k->lease.lock) : -1; /* an election is looked at in time */
+    return k->children >= 0 && k->timer >= 0 && (k->lost >= 0 || !k->lease.lock) &&
+           timer_create(CLOCK_BOOTTIME, &resume, &k->resume) == 0;
+}
+
+/* Opens the gate, once the front knows of the lease. */
+static bool grant(struct keeper *k)
+{
+    struct grant grant = lease_grant(k->run, &k->lease);
+
+    if (k->run->partly_hidden && !k->confined)
+        say("%s: warning: /proc hides processes (hidepid), so some of the command's may be killed too late", k->run->name);
+    k->taken_at = now_ms();
+    guard(k);
+    kill(k->run->front, k->run->wake);
+    return write(k->gate, &grant, sizeof grant) == sizeof grant;
+}
+
+/* How the front is to end, the command having done so. */
+static struct end_message result(const struct keeper *k)
+{
+    struct end_message end = {0};
+    bool by_signal = WIFSIGNALED(k->status), executed = !atomic_load(&k->run->shared->not_executed);
+
+    if (by_signal)
+        end.signal = WTERMSIG(k->status);
+    else
+        end.code = WEXITSTATUS(k->status);
+    snprintf(end.words, sizeof end.words, "%s %s=%d", executed ? "ended" : "not-executed", by_signal ? "signal" : "code",
+             by_signal ? end.signal : end.code);
+    if (!k->late)
+        return end;
+    bool in_time = lease_remaining_ms(&k->lease) > 0;
+    say("%s: the lock was lost; the command was stopped %s", k->run->name,
+        in_time ? "in time" : "TOO LATE: another holder may have run at the same time");
+    say_why_lost(k->run->name, k->lease.client, k->lease.lock, k->run->options->ttl_ms);
+    return lost(k, end, in_time);
+}
+
+static struct keeper before_a_term(const struct run *run)
+{
+    return (struct keeper){
+        .run = run, .front = run->keeper_socket, .deadline = NEVER, .kill_at = NEVER, .asked_at = -TWICE_MS, .pause_ms = 1};
+}
+
+/* After a lost term this process stands again itself, because its client knows the cluster's nodes and the servers' canaries, and a new
+ * one would not. The front starts a new keeper only in the other cases. A process group outside our pid namespace cannot be joined. */
+static bool stands_again(struct keeper *k)
+{
+    sigset_t cancel;
+
+    if (!k->run->elects || k->run->options->once || !k->late || !k->empty || getpgid(k->run->front) <= 0)
+        return false;
+    /* The front sends each message before its SIGUSR1, so a signal is either read here or cancels the next campaign. */
+    sigemptyset(&cancel);
+    sigaddset(&cancel, SIGUSR1);
+    sigtimedwait(&cancel, NULL, &(struct timespec){0});
+    while (!k->must_end && on_message(k))
+        continue;
+    return !k->must_end;
+}
+
+static void end_term(struct keeper *k)
+{
+    atomic_store(&k->run->shared->held_until, 0);
+    atomic_store(&k->run->shared->not_executed, 0);
+    timer_delete(k->resume);
+    close(k->timer);
+    close(k->children);
+    close(k->gate);
+    lease_end(k->run, &k->lease, 0);
+    *k = before_a_term(k->run);
+}
+
+_Noreturn void run_keeper(const struct run *run)
+{
+    struct keeper k = before_a_term(run);
+    struct end_message end = {0};
+
+    close(run->front_socket);
+    prctl(PR_SET_PDEATHSIG, SIGUSR1); /* see lease.c */
+    if (getppid() != run->front)
+        _exit(EXIT_INTERNAL);
+    const char *failed = tree_root();
+    if (failed || !start_child(&k)) {
+        say("%s: %s: %s", run->name, failed ? failed : "pipe or fork", strerror(errno));
+        end.code = EXIT_SYSTEM;
+        finish(&k, end);
+    }
+    while (lease_take(run, &k.lease, &end)) {
+        /* A later term's command is forked only now: while it waited, it would keep the client's old connections open. */
+        if (!(k.child || start_child(&k)) || !prepare(&k) || !grant(&k)) {
+            say("%s: %s", run->name, strerror(errno));
+            end.code = EXIT_SYSTEM;
+            break;
+        }
+        keep(&k);
+        struct end_message outcome = result(&k);
+        if (!stands_again(&k))
+            finish(&k, outcome);
+        end_term(&k);
+    }
+    if (k.child > 0) {
+        kill(k.child, SIGKILL); /* it has not begun */
+        waitpid(k.child, NULL, 0);
+    }
+    k.child = 0;
+    finish(&k, end);
+}

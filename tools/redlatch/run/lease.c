@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: MIT */
+/* lease.c - see lease.h. */
+#include "lease.h"
+
+#include "common/cause.h"
+#include "common/clock.h"
+#include "common/servers.h"
+#include "terminal/say.h"
+#include "terminal/terminal.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+enum { RETRY_PAUSE_MS = 100 };
+
+/* SIGUSR1 ends the waiting: the front sends it with each signal of its own, and the kernel when the front dies. It is blocked but here. */
+static rl_client *waiting;
+static volatile sig_atomic_t canceled;
+
+static void on_cancel(int number)
+{
+    (void)number;
+    canceled = 1;
+    rl_client_stop(waiting);
+}
+
+static void allow_cancel(int how)
+{
+    sigset_t one;
+    sigemptyset(&one);
+    sigaddset(&one, SIGUSR1);
+    sigprocmask(how, &one, NULL);
+}
+
+/* Is the name held by an enclosing run whose lock covers the request? A majority must confirm that, because the environment
+ * outlives a lock, and may be about other servers. */
+static bool reenter(struct lease *lease, const rl_request *request)
+{
+    struct holders holders = {0};
+    rl_report *report;
+
+    if (!enclosing_exists() || rl_report_new(&report))
+        return false;
+    int rc = rl_inspect(lease->client, request->name, request->name_len, report);
+    bool found = false;
+    if (rc == RL_BUSY)
+        holders_find(lease->client, request->name, request->name_len, report, &holders);
+    for (size_t i = 0; !lease->reentered && i < holders.held; i++) {
+        lease->outer = holders.at[i];
+        found |= enclosing_is(&lease->outer, NULL);
+        lease->reentered = enclosing_is(&lease->outer, NULL) && enclosing_covers(&lease->outer, request);
+    }
+    if (rc >= 0 && !found && enclosing_has_name(request->name))
+        say("%s: warning: --reenter takes a different lock: the enclosing run has other servers or another prefix, or has ended",
+            (const char *)request->name);
+    holders_free(&holders);
+    rl_report_free(report);
+    return lease->reentered;
+}
+
+static bool acquire(const struct run *run, struct lease *lease, struct refusal *ret_refusal)
+{
+    const struct options *options = run->options;
+    rl_request request;
+
+    rl_request_init(&request);
+    request.name = run->name;
+    request.name_len = strlen(run->name);
+    request.ttl_ms = options->ttl_ms;
+    request.label = options->label ? options->label : run->label;
+    request.fence = (uint32_t)options->fence;
+    request.renew = 1;
+    request.shared = (uint32_t)options->shared;
+    request.permits = (uint32_t)options->permits;
+    if (options->reenter && reenter(lease, &request))
+        return true;
+    if (!take_lock(options, lease->client, &request, &lease->lock, ret_refusal))
+        return false;
+    int64_t max_ttl_ms = servers_settings()->max_ttl_ms;
+    if (max_ttl_ms && options->at_least_ms > max_ttl_ms)
+        say("%s: warning: --at-least is above max_ttl, so the lock is kept for at most %.10g s after the command", run->name,
+            (double)max_ttl_ms / 1000);
+    return true;
+}
+
+static bool stand(const struct run *run, struct lease *lease, struct refusal *ret_refusal)
+{
+    int code = term_take(run, lease);
+
+    if (code)
+        *ret_refusal = (struct refusal){code, "failed"};
+    return !code;
+}
+
+bool lease_take(const struct run *run, struct lease *ret_lease, struct end_message *ret_end)
+{
+    struct refusal refusal = {0};
+    struct sigaction inherited;
+
+    *ret_lease = (struct lease){0};
+    strcpy(ret_end->words, "failed");
+    if (!waiting)
+        terminal_act_for(run->front);
+    if (!waiting && (ret_end->code = servers_client(run->options, &waiting)))
+        return false;
+    servers_describe(run->shared->settings);
+    ret_lease->client = waiting;
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_cancel, .sa_flags = SA_RESTART}, &inherited);
+    allow_cancel(SIG_UNBLOCK);
+    bool held = run->elects ? stand(run, ret_lease, &refusal) : acquire(run, ret_lease, &refusal);
+    allow_cancel(SIG_BLOCK);
+    sigaction(SIGUSR1, &inherited, NULL); /* The command of a later term inherits this action. */
+    if (!run->elects)
+        ret_lease->fence = rl_lock_fence(ret_lease->lock);
+    if (canceled)
+        ret_end->signal = CANCELED;
+    else if (ret_lease->reentered)
+        say_if_verbose("%s: held by an enclosing run; re-entering", run->name);
+    else if (held)
+        say_if_verbose("%s: acquired, fence %lld, %lld ms left", run->name, (long long)ret_lease->fence,
+                       (long long)lease_remaining_ms(ret_lease));
+    ret_end->code = refusal.code;
+    memcpy(ret_end->words, refusal.words, sizeof refusal.words);
+    return held && !canceled;
+}
+
+struct grant lease_grant(const struct run *run, const struct lease *lease)
+{
+    struct grant grant = {.fence = lease->fence, .ttl_ms = run->options->ttl_ms, .permit = rl_lock_permit(lease->lock)};
+    const char *label = run->options->label ? run->options->label : run->label;
+    const char *token = lease->lock ? rl_lock_token(lease->lock) : "";
+    struct enclosing outer;
+
+    grant.holder = rl_lock_holder_id(lease->lock);
+    if (lease->reentered && enclosing_is(&lease->outer, &outer)) {
+        token = lease->outer.token;
+        label = strchr(token, ':') ? strchr(token, ':') + 1 : "";
+        grant.fence = outer.fence;
+        grant.ttl_ms = outer.ttl_ms > 0 ? outer.ttl_ms : grant.ttl_ms;
+    }
+    snprintf(grant.token, sizeof grant.token, "%s", token);
+    snprintf(grant.label, sizeof grant.label, "%s", label);
+    return grant;
+}
+
+int64_t lease_remaining_ms(const struct lease *lease)
+{
+    if (lease->reentered) /* on a loss, the enclosing run ends this process and its command */
+        return RL_MAX_TTL_MS;
+    return lease->lock ? rl_lock_remaining_ms(lease->lock) : rl_election_remaining_ms(lease->election);
+}
+
+bool lease_must_stop(const struct lease *lease)
+{
+    return lease->election && rl_election_check(lease->election) != RL_OK;
+}
+
+/* Waits before another try. Returns false if that is of no use, if it would be after `until`, or if the tool is told to end. */
+static bool pause_for_retry(const struct run *run, int rc, int64_t until)
+{
+    struct pollfd front = {run->keeper_socket, POLLIN, 0};
+    struct signal_message message;
+
+    if ((rc != RL_E_NO_QUORUM && rc != RL_E_TOO_SLOW && rc != RL_E_AUTH) || now_ms() + RETRY_PAUSE_MS >= until)
+        return false;
+    if (poll(&front, 1, RETRY_PAUSE_MS) <= 0)
+        return true;
+    return recv(front.fd, &message, sizeof message, MSG_DONTWAIT) == sizeof message &&
+           (message.number == SIGUSR1 || message.number == SIGUSR2);
+}
+
+/* Makes the lease last until `end`, or for as long as is allowed. Failures are retried while the old lease lasts. */
+static int extend_until(const struct run *run, rl_lock *lock, int64_t end, rl_report *report)
+{
+    const rl_options *settings = servers_settings();
+    int64_t longest = (settings->max_ttl_ms ? settings->max_ttl_ms : RL_MAX_TTL_MS) - settings->lock_delay_ms;
+    int64_t expiry = now_ms() + rl_lock_remaining_ms(lock);
+    int rc;
+
+    if (expiry >= end)
+        return RL_OK;
+    atomic_store(&run->shared->held_until, expiry);
+    do {
+        int64_t ms = end - now_ms() > run->options->ttl_ms ? end - now_ms() : run->options->ttl_ms;
+        rc = rl_extend(lock, ms < longest ? ms : longest, report);
+    } while (pause_for_retry(run, rc, expiry - run->margin_ms));
+    return rc;
+}
+
+/* Cuts the lease so that it ends at `end`, and frees the handle. A failure only keeps the lock closed for longer. */
+static int shorten_to(const struct run *run, struct lease *lease, int64_t end, rl_report *report)
+{
+    int64_t left = rl_lock_remaining_ms(lease->lock) - run->margin_ms;
+    int64_t until = now_ms() + (left < RETRY_ERRORS_MS ? left : RETRY_ERRORS_MS);
+    rl_lock *lock = lease->lock;
+    char token[sizeof lease->outer.token];
+    int rc;
+
+    snprintf(token, sizeof token, "%s", rl_lock_token(lock));
+    for (bool first = true;; first = false) {
+        int64_t ms = end - now_ms();
+        rc = rl_release_after(lock, ms > 0 ? ms : 1, report);
+        if (rc == RL_LOST && !first) /* an earlier try has arrived after all, and the time is over */
+            return RL_OK;
+        if (!pause_for_retry(run, rc, until) ||
+            rl_lock_import(lease->client, run->name, strlen(run->name), token, lease->fence, &lock) != RL_OK)
+            return rc;
+    }
+}
+
+/* Keeps the lock closed for exactly this long. */
+static int leave(const struct run *run, struct lease *lease, int64_t ms, rl_report *report)
+{
+    int64_t end = now_ms() + ms;
+
+    rl_lock_stop_renewing(lease->lock);
+    int rc = extend_until(run, lease->lock, end, report);
+    if (!rc)
+        return shorten_to(run, lease, end, report);
+    rl_lock_free(lease->lock);
+    return rc;
+}
+
+bool lease_end(const struct run *run, struct lease *lease, int64_t keep_ms)
+{
+    rl_report *report = NULL;
+    int rc = RL_OK;
+    char servers[1000];
+
+    if (rl_report_new(&report))
+        report = NULL;
+    if (lease->election)
+        rc = term_end(lease);
+    else if (lease->lock)
+        rc = keep_ms > 0 ? leave(run, lease, keep_ms, report) : rl_release_with(lease->lock, 0, report);
+    rl_report_format(report, servers, sizeof servers);
+    if (rc && rc != RL_LOST)
+        say("%s: could not %s; the lock expires with its lease: %s", run->name,
+            keep_ms > 0 ? "apply --at-least" : "release the lock", lease->election ? rl_strstatus(rc) : servers);
+    rl_report_free(report);
+    return rc != RL_LOST;
+}

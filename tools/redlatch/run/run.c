@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: MIT */
+/* run.c - `redlatch run`, the front: see run.h. It waits for signals and for the end of the keeper, and does no I/O. */
+#include "run.h"
+
+#include "cgroup.h"
+#include "common/cancel.h"
+#include "common/clock.h"
+#include "common/commands.h"
+#include "common/servers.h"
+#include "inspect/observe.h"
+#include "terminal/say.h"
+#include "tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { CANCEL_MS = 5000 /* a keeper that has not stopped waiting by then hangs */ };
+
+struct front {
+    struct run *run;
+    pid_t keeper;
+    sigset_t awaited;
+    timer_t timer;
+    int caught;      /* the last signal */
+    bool must_end;   /* one of those that end a program has come */
+    int64_t give_up; /* when the keeper has to be gone; 0 = no limit but the lease */
+};
+
+/* ---- Signals ------------------------------------------------------------------------------------------------------------------- */
+
+static const int passed_on[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+
+/* Those that we wait for are blocked. What our caller ignores stays ignored, also by the command (nohup). */
+static void take_signals(struct front *f)
+{
+    struct sigaction action;
+    sigset_t blocked;
+
+    sigemptyset(&f->awaited);
+    for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)
+        if (sigaction(passed_on[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+            sigaddset(&f->awaited, passed_on[i]);
+    sigaddset(&f->awaited, SIGCHLD);
+    sigaddset(&f->awaited, f->run->wake);
+    blocked = f->awaited;
+    sigaddset(&blocked, SIGPIPE); /* a message that nobody reads must not change the exit status */
+    sigprocmask(SIG_BLOCK, &blocked, &f->run->mask);
+    action = (struct sigaction){.sa_handler = SIG_DFL}; /* ignored, nothing could be waited for */
+    sigaction(SIGCHLD, &action, &f->run->child_ends);
+}
+
+static void tell_keeper(struct front *f, const siginfo_t *info)
+{
+    struct signal_message message = {info->si_signo, info->si_code == SI_KERNEL};
+
+    f->caught = info->si_signo;
+    f->must_end = f->must_end || (info->si_signo != SIGUSR1 && info->si_signo != SIGUSR2);
+    send(f->run->front_socket, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    kill(f->keeper, SIGUSR1); /* ends its waiting for the lock */
+    if (!atomic_load(&f->run->shared->held_until) && !f->give_up)
+        f->give_up = now_ms() + CANCEL_MS;
+}
+
+/* ---- The keeper ---------------------------------------------------------------------------------------------------------------- */
+
+/* Collects what has ended: as process 1, and after the keeper's end, also processes that are not ours. */
+static bool keeper_is_gone(const struct front *f)
+{
+    pid_t pid;
+    bool gone = false;
+
+    while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+        gone = gone || pid == f->keeper;
+    return gone;
+}
+
+/* If it ended without having read of a signal, the socket says ECONNRESET once, and then its words. */
+static bool read_end(const struct front *f, struct end_message *ret)
+{
+    bool any = false;
+    ssize_t length;
+
+    do {
+        length = recv(f->run->front_socket, ret, sizeof *ret, MSG_DONTWAIT);
+        any = any || length == sizeof *ret;
+    } while (length == sizeof *ret || (length < 0 && errno == ECONNRESET));
+    return any;
+}
+
+/* When we have to act in place of the keeper; 0 = never. */
+static int64_t deadline(const struct front *f)
+{
+    int64_t until = atomic_load(&f->run->shared->held_until);
+    return until ? until - f->run->margin_ms / 2 : f->give_up;
+}
+
+/* Waits for the keeper's end, but no longer than the lease lasts. */
+static void watch_keeper(struct front *f)
+{
+    for (;;) {
+        int64_t at = deadline(f);
+        siginfo_t info = {0};
+
+        if (at && at <= now_ms())
+            return;
+        timer_settime(f->timer, TIMER_ABSTIME, &(struct itimerspec){.it_value = timespec_of_ms(at)}, NULL);
+        sigwaitinfo(&f->awaited, &info);
+        if (info.si_signo == SIGCHLD && keeper_is_gone(f)) {
+            f->keeper = 0;
+            return;
+        }
+        if (info.si_signo && info.si_signo != SIGCHLD && info.si_signo != f->run->wake)
+            tell_keeper(f, &info);
+    }
+}
+
+/* Kills the tree and waits for its end, however long that takes. Returns false if its end cannot be known. */
+static bool kill_tree(const struct front *f, int64_t held_until)
+{
+    enum tree_state state = tree_kill_and_wait(held_until > now_ms() ? held_until : now_ms() + f->run->margin_ms);
+
+    if (state == TREE_ALIVE) {
+        say("%s: cannot kill some of the command's processes, which are running without the lock; waiting for them", f->run->name);
+        state = tree_kill_and_wait(INT64_MAX);
+    }
+    return state == TREE_DEAD;
+}
+
+/* The keeper has said nothing of the end: it has died, or does not act. */
+static struct end_message end_for_keeper(const struct front *f)
+{
+    struct end_message end = {.signal = CANCELED, .words = "failed"};
+    int64_t until = atomic_load(&f->run->shared->held_until);
+    bool hangs = f->keeper != 0;
+
+    bool dead = kill_tree(f, until), in_time = dead && now_ms() < until;
+    if (!until && f->give_up)
+        return end;
+    say("%s: the process that held the lock %s: %s", f->run->name, hangs ? "is not responding" : "has died",
+        !dead               ? "processes of the command that /proc hides may still run"
+        : in_time || !until ? "the command was killed"
+                            : "the command was killed TOO LATE: another holder may have run at the same time");
+    end.signal = 0;
+    end.lost = hangs;
+    end.code = hangs ? EXIT_LOST : EXIT_INTERNAL;
+    if (hangs)
+        snprintf(end.words, sizeof end.words, "lost stopped_in_time=%s", in_time ? "yes" : "no");
+    return end;
+}
+
+static struct end_message conclude(const struct front *f)
+{
+    struct end_message end = {0};
+
+    if (!read_end(f, &end)) {
+        end = end_for_keeper(f);
+    } else if (f->keeper) { /* it hangs in the release, after the command's end */
+        kill(f->keeper, SIGKILL);
+        say("%s: could not release the lock; it expires with its lease", f->run->name);
+    }
+    if (end.signal == CANCELED) {
+        end.signal = f->caught;
+        snprintf(end.words, sizeof end.words, "canceled signal=%d", f->caught);
+    }
+    return end;
+}
+
+/* ---- The start ----------------------------------------------------------------------------------------------------------------- */
+
+/* NAME [--] COMMAND [ARGUMENT...] */
+static bool read_operands(struct run *run, const struct options *options)
+{
+    static char shell[] = "sh", flag[] = "-c";
+    static char *by_shell[4] = {shell, flag};
+    char **operands = options->operands;
+
+    run->name = operands[0];
+    run->command = run->name ? operands + 1 : operands;
+    bool marked = *run->command && !strcmp(*run->command, "--");
+    run->command += marked;
+    if (!run->name || !*run->command)
+        return say("%s: expected a NAME and a COMMAND; see 'redlatch help'", run->elects ? "elect" : "run"), false;
+    if (!marked && **run->command == '-')
+        return say("%s: options go before the NAME; put '--' before a command that starts with '-'", *run->command), false;
+    if (!options->by_shell)
+        return true;
+    if (run->command[1])
+        return say("-c takes the COMMAND as a single argument; quote it"), false;
+    by_shell[2] = *run->command;
+    run->command = by_shell;
+    return true;
+}
+
+/* A busy machine needs time to kill. And the first signal must not come while the next renewals still have time. */
+static bool read_times(struct run *run, struct options *options)
+{
+    int64_t ttl = options->ttl_ms = options->ttl_ms ? options->ttl_ms : run->elects ? 15000 : 30000;
+
+    run->margin_ms = ttl / 16 > 300 ? ttl / 16 : 300;
+    if (options->grace_ms < 0)
+        options->grace_ms = ttl / 4 < 5000 ? ttl / 4 : 5000;
+    if (ttl / 100 * 99 >= 2 * (options->grace_ms + run->margin_ms))
+        return true;
+    return say("--grace must be at most %lldms with this --ttl", (long long)(ttl / 100 * 99 / 2 - run->margin_ms)), false;
+}
+
+/* What both sides need; returns NULL, or the call that failed, with errno set. */
+static const char *prepare(struct run *run, struct front *f)
+{
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = run->wake};
+
+    run->shared = mmap(NULL, sizeof *run->shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    const char *failed = run->shared == MAP_FAILED ? "mmap" : tree_root();
+    return !failed && timer_create(CLOCK_BOOTTIME, &event, &f->timer) != 0 ? "timer_create" : failed;
+}
+
+/* Returns as prepare does. */
+static const char *start_keeper(struct run *run, struct front *f)
+{
+    int sockets[2];
+
+    *run->shared = (struct shared){0};
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets) != 0)
+        return "socketpair";
+    run->front_socket = sockets[0];
+    run->keeper_socket = sockets[1];
+    cgroup_create();
+    f->keeper = fork();
+    if (f->keeper == 0)
+        run_keeper(run);
+    close(run->keeper_socket);
+    return f->keeper > 0 ? NULL : "fork";
+}
+
+static int run_under_lease(struct run *run, struct options *options)
+{
+    struct front front = {.run = run, .caught = SIGTERM};
+    struct end_message end;
+
+    if (!read_operands(run, options) || !read_times(run, options))
+        return EXIT_USAGE;
+    if (options->status_fd >= 0 && fcntl((int)options->status_fd, F_SETFD, FD_CLOEXEC) != 0) {
+        say("--status-fd %d: %s", (int)options->status_fd, strerror(errno));
+        return EXIT_USAGE;
+    }
+    take_label(run->label, sizeof run->label, getpid());
+    take_signals(&front);
+    enum tree_view view = tree_probe();
+    if (view == TREE_UNREACHABLE) {
+        say("%s: not started, because the command could not be killed: mount a /proc for this pid namespace", run->name);
+        return EXIT_SYSTEM;
+    }
+    run->partly_hidden = view == TREE_PARTLY_HIDDEN;
+    const char *failed = prepare(run, &front);
+    do {
+        if (failed || (failed = start_keeper(run, &front))) {
+            say("%s: %s: %s", run->name, failed, strerror(errno));
+            cgroup_remove();
+            return EXIT_SYSTEM;
+        }
+        watch_keeper(&front);
+        end = conclude(&front);
+        close(run->front_socket);
+        cgroup_remove();
+    } while (run->elects && end.lost && !options->once && !front.must_end);
+    if (options->status_fd >= 0)
+        dprintf((int)options->status_fd, "%s\n", end.words);
+    return end.signal ? die_by(end.signal) : end.code;
+}
+
+int run_command(struct options *options)
+{
+    struct run run = {.options = options, .front = getpid(), .wake = SIGRTMIN};
+    return run_under_lease(&run, options);
+}
+
+int elect_command(struct options *options)
+{
+    struct run run = {.options = options, .front = getpid(), .wake = SIGRTMIN, .elects = true};
+
+    if (options->show || options->observe)
+        return observe_leader(options);
+    servers_limit_node_timeout(options->ttl_ms / 16); /* several have to fit into the lease */
+    return run_under_lease(&run, options);
+}

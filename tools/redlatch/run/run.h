@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* run.h - `redlatch run` and `elect`: a command under a lock, or while this process leads, by three processes.
+ *
+ *     the shell ── front        in the caller's process group; ends as the command does (run.c)
+ *                  └── keeper   holds the lock; in a group of its own, so that ^C and ^Z do not reach it (keeper.c, lease.c)
+ *                      └── the command, in the caller's process group (child.c)
+ *
+ * Front and keeper are subreapers: each can find, and end, all that the command has started. The keeper does so in time before the lease
+ * ends, and if the front is gone. The front does so if the keeper is gone, or does not act. If both are stopped, a timer
+ * continues the keeper in time. */
+#ifndef TOOL_RUN_H
+#define TOOL_RUN_H
+
+#include "common/inherit.h"
+#include "common/options.h"
+#include "take.h"
+
+#include <redlatch.h>
+
+#include <signal.h>
+#include <stdatomic.h>
+
+/* Memory that all three see. */
+struct shared {
+    _Atomic int64_t held_until;  /* now_ms() at which the lease may end; 0 before there is one */
+    _Atomic int not_executed;    /* the command's exit status is ours: there is no such program */
+    char settings[INHERIT_SIZE]; /* for the command's environment; the keeper writes it before the grant */
+};
+
+struct run {
+    const struct options *options;
+    bool elects;        /* `elect` */
+    bool partly_hidden; /* see TREE_PARTLY_HIDDEN */
+    const char *name;
+    char **command; /* NULL at the end */
+    char label[RL_MAX_LABEL + 1];
+    struct shared *shared;
+    int64_t margin_ms; /* so long before the end of the lease the keeper kills; and half of it, the front, if anything is left */
+    int front_socket, keeper_socket;
+    pid_t front;
+    int wake;                    /* the signal that makes the front look at held_until */
+    sigset_t mask;               /* as we were started: the command gets it back */
+    struct sigaction child_ends; /* the same, of SIGCHLD */
+};
+
+/* Front to keeper: this signal came. */
+struct signal_message {
+    int number;
+    bool typed; /* on the terminal, which has sent it to the command, too */
+};
+
+/* Keeper to front: how to end. The last one counts. */
+struct end_message {
+    int signal; /* die by it; 0 = exit with code; CANCELED = by the one that came while we waited */
+    int code;
+    bool lost;
+    char words[200]; /* for --status-fd */
+};
+enum { CANCELED = -1 };
+
+/* What the command is told when it may begin. */
+struct grant {
+    int64_t fence, ttl_ms;
+    uint64_t holder; /* its id; 0 if this run holds no lock of its own */
+    int permit;      /* -1 = none */
+    char token[200], label[200];
+};
+
+_Noreturn void run_keeper(const struct run *run);
+
+/* In the command's process: waits for a grant on `gate`, then becomes the command. Ends quietly if none comes. */
+_Noreturn void run_child(const struct run *run, pid_t keeper, int gate);
+
+#endif

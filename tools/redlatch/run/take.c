@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: MIT */
+/* take.c - see take.h. */
+#include "take.h"
+
+#include "common/cause.h"
+#include "common/clock.h"
+#include "common/rotation.h"
+#include "common/servers.h"
+#include "inspect/enclosing.h"
+#include "inspect/progress.h"
+#include "terminal/escape.h"
+#include "terminal/say.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { QUIET_ERRORS_MS = 1000 }; /* errors that pass sooner are not worth a message */
+
+/* Of the holders of the request's permits, the one whose lease ends first. Without any, the main holder. */
+static struct holder first_rival(const struct holders *holders, const rl_request *request)
+{
+    const struct holder *first = NULL;
+
+    for (const struct holder *at = holders->at; at && at < holders->at + holders->held; at++)
+        if (at->mode == MODE_PERMIT && (uint32_t)at->permit < request->permits && (!first || at->left_ms < first->left_ms))
+            first = at;
+    struct holder rival = first ? *first : holders->main;
+    rival.others = holders->main.others;
+    return rival;
+}
+
+/* Names the holder in our way. */
+static void find_obstacle(rl_client *client, const rl_request *request, const rl_report *report, struct holder *ret)
+{
+    struct holders holders;
+
+    holders_find(client, request->name, request->name_len, report, &holders);
+    *ret = first_rival(&holders, request);
+    holders_free(&holders);
+}
+
+/* ---- Waiting ---------------------------------------------------------------------------------------------------------------------- */
+
+/* A nested run watches its wait, because the waiter ahead of it may turn out to wait for the enclosing run. */
+static struct {
+    rl_client *client;
+    const rl_request *request;
+    bool was_blocked; /* at the previous event */
+    bool blocked;
+} nested;
+
+/* Two events in a row must agree: while this callback runs, the caller cannot take a permit that is reserved for it. */
+static void end_wait_if_blocked(const rl_event *event)
+{
+    bool blocked = event->status == RL_BUSY && enclosing_blocks(nested.client, nested.request, true);
+
+    if (blocked && nested.was_blocked) {
+        nested.blocked = true;
+        rl_cancel_set(nested.request->cancel);
+    }
+    nested.was_blocked = blocked;
+}
+
+static void say_deadlock(const char *name, const rl_report *report, const char *outcome)
+{
+    char cycle[4096];
+
+    rl_report_format(report, cycle, sizeof cycle);
+    say("%s: deadlock, %s: %s", name, outcome, cycle);
+}
+
+/* The longest grace period of a server; -1 = there is none. */
+static int64_t grace_left_ms(const rl_report *report)
+{
+    int64_t left_ms = -1;
+
+    for (size_t i = 0; i < rl_report_count(report); i++) {
+        rl_node_result node = {.size = sizeof node};
+        if (rl_report_node(report, i, &node) == RL_OK && node.outcome == RL_NODE_GRACE && node.holder_left_ms > left_ms)
+            left_ms = node.holder_left_ms;
+    }
+    return left_ms;
+}
+
+/* Says once per outage why a wait makes no progress. With -v, also reports trouble with renewal. */
+static void on_event(rl_lock *lock, const rl_event *event, void *name)
+{
+    static int64_t failing_since = -1; /* in waited_ms; only the waiting thread uses these */
+    static bool said;
+
+    (void)lock;
+    if (event->kind == RL_EVENT_JEOPARDY || event->kind == RL_EVENT_RECOVERED)
+        say_if_verbose("%s: %s, %lld ms left", (const char *)name,
+                       event->kind == RL_EVENT_JEOPARDY ? "renewal is failing" : "renewal recovered",
+                       (long long)event->remaining_ms);
+    if (event->kind != RL_EVENT_WAITING)
+        return;
+    if (event->status == RL_E_DEADLOCK) {
+        say_deadlock(name, event->report, "still waiting (see --break-deadlock)");
+        return;
+    }
+    progress_grace(grace_left_ms(event->report));
+    end_wait_if_blocked(event);
+    if (event->status >= 0) {
+        failing_since = -1;
+        said = false;
+    } else if (failing_since < 0 || failing_since > event->waited_ms) {
+        failing_since = event->waited_ms;
+    } else if (!said && event->waited_ms - failing_since >= QUIET_ERRORS_MS) {
+        say_retrying(name, event->status, event->report);
+        said = true;
+    }
+}
+
+static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_report *report, rl_lock **ret_lock,
+                   struct holder *ret_holder)
+{
+    int64_t end = now_ms() + wait_ms;
+    int rc;
+
+    do {
+        request->wait_ms = wait_ms;
+        rc = rl_acquire_with(client, request, report, ret_lock);
+        say_notices(client);
+        if (wait_ms > 0)
+            wait_ms = end > now_ms() + 1 ? end - now_ms() : 0;
+    } while (rc == RL_E_AUTH && rotation_happened());
+    if (rc == RL_BUSY && cause_is_permanent(report))
+        return RL_E_NO_QUORUM;
+    if (rc == RL_BUSY) {
+        int64_t grace_ms = grace_left_ms(report);
+        int ignored = rl_inspect(client, request->name, request->name_len, report);
+        (void)ignored;
+        if (cause_is_permanent(report)) /* a grace period has hidden it from the attempt */
+            return RL_E_NO_QUORUM;
+        find_obstacle(client, request, report, ret_holder);
+        nested.blocked = enclosing_blocks(client, request, false);
+        if (grace_ms >= 0 && ret_holder->servers <= rl_report_count(report) / 2)
+            *ret_holder = (struct holder){.forgotten = true, .left_ms = grace_ms};
+    }
+    return rc;
+}
+
+static struct refusal refuse(const struct options *options, const char *name, int rc, const struct holder *holder,
+                             const rl_report *report)
+{
+    struct refusal refusal = {.code = EXIT_INTERNAL, .words = "failed"}; /* canceled: nobody will see it */
+    char words[160], label[150];
+
+    if (nested.blocked) {
+        say("%s: already held by an enclosing redlatch run, which would wait for itself", name);
+        refusal.code = EXIT_USAGE;
+    } else if (rc == RL_E_DEADLOCK) {
+        say_deadlock(name, report, "giving up");
+        refusal = (struct refusal){.code = EXIT_BUSY, .words = "deadlock"};
+    } else if (rc == RL_BUSY) {
+        refusal.code = (int)options->exit_busy;
+        snprintf(refusal.words, sizeof refusal.words, "busy holder=\"%s\" left_ms=%lld",
+                 escape(label, sizeof label, holder->label, strlen(holder->label), "\""), (long long)holder->left_ms);
+        if (refusal.code || holder->forgotten) /* with --exit-busy 0 a job would be skipped in silence */
+            say("%s: %s", name, holder_words(holder, words, sizeof words));
+        if (holder->forgotten)
+            say(GRACE_ADVICE);
+    } else if (rc != RL_CANCELED) {
+        refusal.code = say_failure(name, rc, report);
+    }
+    return refusal;
+}
+
+/* The library's counter would miss this, because a plain SET is refused without the holder's time (D8). A holder that runs the same
+ * command line may have as much left as --at-least. */
+static void warn_of_mixed_ttls(const struct options *options, const rl_request *request, const struct holder *holder)
+{
+    const rl_options *settings = servers_settings();
+    int64_t own_ms = options->at_least_ms > request->ttl_ms ? options->at_least_ms : request->ttl_ms;
+
+    if (!settings->max_ttl_ms && settings->trust != RL_TRUST_ALL && holder->servers &&
+        holder->left_ms > own_ms + settings->lock_delay_ms)
+        say("%s: warning: its holder has a longer ttl; set --max-ttl (max_ttl_ms) on all clients, or a server's restart can give "
+            "it two holders",
+            (const char *)request->name);
+}
+
+bool take_lock(const struct options *options, rl_client *client, rl_request *request, rl_lock **ret_lock,
+               struct refusal *ret_refusal)
+{
+    const char *name = request->name;
+    struct holder holder = {.left_ms = -1};
+    rl_report *report = NULL;
+    int rc = rl_report_new(&report);
+    void *enclosing = enclosing_declare(request);
+
+    request->keep_waiting = enclosing && !options->break_deadlock;
+    nested.client = client;
+    nested.request = request;
+    if (!rc && enclosing_exists())
+        rc = rl_cancel_new(client, &request->cancel);
+    request->on_event = on_event;
+    request->event_data = (void *)(uintptr_t)name;
+    if (!rc) /* once without waiting, to learn who holds it and whether the servers work at all */
+        rc = acquire(client, request, 0, report, ret_lock, &holder);
+    if (rc == RL_BUSY)
+        warn_of_mixed_ttls(options, request, &holder);
+    if (rc == RL_BUSY && options->wait_ms && !nested.blocked && enclosing_leads(&holder, name))
+        enclosing_warn_of_wait(client, name);
+    bool failing = (rc == RL_E_NO_QUORUM || rc == RL_E_TOO_SLOW) && !cause_is_permanent(report);
+    if (failing && options->wait_ms == RL_FOREVER) {
+        rc = acquire(client, request, RETRY_ERRORS_MS, report, ret_lock, &holder);
+        failing = false;
+    }
+    if (options->wait_ms && !nested.blocked && (rc == RL_BUSY || failing)) {
+        progress_start(client, name, &holder);
+        rc = acquire(client, request, options->wait_ms, report, ret_lock, &holder);
+        progress_stop();
+    }
+    if (rc)
+        *ret_refusal = refuse(options, name, rc, &holder, report);
+    rl_cancel_free(request->cancel);
+    request->cancel = NULL;
+    free(enclosing);
+    request->enclosing = NULL;
+    request->enclosing_count = 0;
+    rl_report_free(report);
+    return !rc;
+}
+
+/* As in the library's default label, a long host name loses its middle. */
+void take_label(char *ret, size_t size, int pid)
+{
+    char host[256] = "", number[16];
+    size_t fits = size - 1 - (size_t)snprintf(number, sizeof number, ":%d", pid), head = fits / 3;
+
+    gethostname(host, sizeof host - 1);
+    for (char *c = host; *c; c++)
+        if (*c < '!' || *c > '~')
+            *c = '?';
+    if (strlen(host) > fits)
+        snprintf(ret, size, "%.*s~%s%s", (int)head, host, host + strlen(host) - (fits - head - 1), number);
+    else
+        snprintf(ret, size, "%.*s%s", (int)fits, host, number);
+}

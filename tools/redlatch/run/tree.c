@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: MIT */
+/* tree.c - finds the descendants of this process in /proc, and signals them.
+ *
+ * /proc may belong to an outer pid namespace. Every pid in a struct process is therefore a name in /proc, and may be passed to a
+ * system call only if `same_namespace` is set. */
+#include "tree.h"
+
+#include "cgroup.h"
+#include "common/clock.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    MAX_PASSES = 32,           /* over /proc in one search */
+    MAX_PID = 4 * 1024 * 1024, /* the kernel's upper limit for pid_max */
+    LONGEST_PAUSE_MS = 64
+};
+
+struct process {
+    pid_t pid, parent, group, session;
+    bool in_tree;
+    unsigned long long began; /* with the pid it means one process for ever: a pid is used again */
+};
+struct list {
+    struct process *at;
+    size_t count, room;
+};
+
+static struct process self;
+static struct list before;  /* children from before tree_root */
+static bool same_namespace; /* /proc numbers processes as getpid(2) does */
+static bool partly_hidden;
+static bool adopts_others; /* orphans that do not descend from the command can become our children */
+
+/* ---- One process --------------------------------------------------------------------------------------------------------------- */
+
+static bool read_text(int directory, const char *path, char *text, size_t size)
+{
+    int fd = openat(directory, path, O_RDONLY | O_CLOEXEC);
+    ssize_t length = fd < 0 ? -1 : read(fd, text, size - 1);
+
+    if (fd >= 0)
+        close(fd);
+    text[length > 0 ? length : 0] = '\0';
+    return length > 0;
+}
+
+static bool read_stat(int directory, const char *path, struct process *ret)
+{
+    char text[1024];
+
+    if (!read_text(directory, path, text, sizeof text))
+        return false;
+    const char *rest = strrchr(text, ')'); /* the name before it may be anything */
+    *ret = (struct process){.pid = atoi(text)};
+    return rest && sscanf(rest, ") %*c %d %d %d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d %llu", &ret->parent,
+                          &ret->group, &ret->session, &ret->began) == 4;
+}
+
+static bool read_process(pid_t pid, struct process *ret)
+{
+    char path[32];
+
+    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+    return read_stat(AT_FDCWD, path, ret);
+}
+
+/* Signals a process through its directory in /proc. Unlike a pid, that works across pid namespaces, and cannot come to mean another
+ * process while we are stopped. A session other than ours was created inside the tree, so with `whole_group` the process groups of
+ * such a session are signalled as one, which no fork can outrun. */
+static bool send_signal(const struct process *process, int number, bool whole_group)
+{
+    struct process now;
+    char path[32];
+    bool sent = false;
+
+    snprintf(path, sizeof path, "/proc/%d", (int)process->pid);
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return false;
+    if (read_stat(directory, "stat", &now) && now.began == process->began) {
+        if (whole_group && same_namespace && !adopts_others && now.session != self.session && now.group > 1)
+            kill(-now.group, number);
+        sent = syscall(SYS_pidfd_send_signal, directory, number, NULL, 0) == 0;
+        if (!sent && errno != ESRCH && same_namespace) /* Linux before 5.1, or a seccomp filter */
+            sent = kill(process->pid, number) == 0;
+    }
+    close(directory);
+    return sent;
+}
+
+/* ---- Who is there -------------------------------------------------------------------------------------------------------------- */
+
+/* Without memory the process is left out: the next search finds it. */
+static bool insert(struct list *list, size_t index, const struct process *process)
+{
+    if (list->count == list->room) {
+        size_t room = list->room * 2 + 1024;
+        struct process *more = realloc(list->at, room * sizeof *more);
+        if (!more)
+            return false;
+        list->at = more;
+        list->room = room;
+    }
+    memmove(list->at + index + 1, list->at + index, (list->count++ - index) * sizeof *list->at);
+    list->at[index] = *process;
+    return true;
+}
+
+/* Where a pid is, or belongs, in a sorted list. */
+static size_t position(const struct list *list, pid_t pid)
+{
+    size_t low = 0, high = list->count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (list->at[middle].pid < pid)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static const struct process *find(const struct list *list, pid_t pid)
+{
+    size_t index = position(list, pid);
+    return index < list->count && list->at[index].pid == pid ? &list->at[index] : NULL;
+}
+
+static bool was_before(const struct process *process)
+{
+    for (size_t i = 0; i < before.count; i++)
+        if (before.at[i].pid == process->pid && before.at[i].began == process->began)
+            return true;
+    return false;
+}
+
+/* Adds a process to `seen`, and to `tree` if it is below us. Returns false if its parent has to be seen first. */
+static bool classify(struct process *process, struct list *seen, struct list *tree)
+{
+    const struct process *parent = find(seen, process->parent);
+
+    if (process->parent == self.pid)
+        process->in_tree = !was_before(process);
+    else if (parent)
+        process->in_tree = parent->in_tree;
+    else if (process->parent)
+        return false;
+    if (process->in_tree && !insert(tree, tree->count, process))
+        return false;
+    return insert(seen, position(seen, process->pid), process);
+}
+
+/* Lists the tree, parents before their children, and with `stop` stops each process as soon as it is found. Later passes read only
+ * processes that are new, so they are fast enough to catch up with one that keeps forking and exiting. */
+static struct list search(bool stop)
+{
+    struct list seen = {0}, tree = {0};
+    DIR *proc = opendir("/proc");
+    bool progress = proc != NULL;
+
+    for (int pass = 0; progress && pass < MAX_PASSES; pass++) {
+        progress = false;
+        rewinddir(proc);
+        for (struct dirent *entry; (entry = readdir(proc));) {
+            struct process process;
+            pid_t pid = atoi(entry->d_name);
+            if (pid <= 0 || find(&seen, pid) || !read_process(pid, &process) || !classify(&process, &seen, &tree))
+                continue;
+            progress = true;
+            if (stop && process.in_tree)
+                send_signal(&process, SIGSTOP, true);
+        }
+    }
+    if (proc)
+        closedir(proc);
+    free(seen.at);
+    return tree;
+}
+
+/* NSpid lists our pid in each namespace from that of /proc inwards. */
+static bool is_in_namespace_of_proc(void)
+{
+    FILE *status = fopen("/proc/self/status", "re");
+    char line[256];
+    int outer, inner;
+    bool nested = false;
+
+    while (status && fgets(line, sizeof line, status))
+        nested = nested || sscanf(line, "NSpid: %d %d", &outer, &inner) == 2;
+    if (status)
+        fclose(status);
+    return !nested && self.pid == getpid();
+}
+
+static bool is_hidepid_mounted(void)
+{
+    FILE *mounts = fopen("/proc/self/mounts", "re");
+    char line[512];
+    bool found = false;
+
+    while (mounts && !found && fgets(line, sizeof line, mounts))
+        found = strstr(line, "hidepid=") != NULL;
+    if (mounts)
+        fclose(mounts);
+    return found;
+}
+
+/* Some users are exempt from hidepid. Tries whether a child can see us while we are not dumpable, like a set-user-ID program or ssh-agent. */
+static bool hides_processes(void)
+{
+    struct process process;
+    int dumpable = prctl(PR_GET_DUMPABLE), status = 0;
+
+    prctl(PR_SET_DUMPABLE, 0);
+    pid_t child = fork();
+    if (child == 0)
+        _exit(!read_process(self.pid, &process));
+    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
+    }
+    prctl(PR_SET_DUMPABLE, dumpable == 1);
+    return status != 0;
+}
+
+enum tree_view tree_probe(void)
+{
+    if (!read_stat(AT_FDCWD, "/proc/self/stat", &self))
+        return TREE_UNREACHABLE;
+    same_namespace = is_in_namespace_of_proc();
+    if (!same_namespace && !send_signal(&self, 0, false))
+        return TREE_UNREACHABLE;
+    partly_hidden = is_hidepid_mounted() && hides_processes();
+    return partly_hidden ? TREE_PARTLY_HIDDEN : TREE_VISIBLE;
+}
+
+/* Whether we have such a child, living or not. It is not collected. */
+static bool has_child(idtype_t type, pid_t pid, bool *ret_ended)
+{
+    siginfo_t info = {0};
+    bool found = waitid(type, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+
+    *ret_ended = info.si_pid != 0;
+    return found;
+}
+
+const char *tree_root(void)
+{
+    bool ended, has_children = has_child(P_ALL, 0, &ended);
+
+    if (!read_stat(AT_FDCWD, "/proc/self/stat", &self))
+        return "/proc/self/stat";
+    free(before.at);
+    before = (struct list){0};
+    if (has_children)
+        before = search(false);
+    adopts_others = has_children || getpid() == 1;
+    return prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0 ? NULL : "prctl(PR_SET_CHILD_SUBREAPER)";
+}
+
+/* ---- Signals ------------------------------------------------------------------------------------------------------------------- */
+
+void tree_signal(int number, pid_t child)
+{
+    struct list tree = search(false);
+    bool direct = child && same_namespace;
+
+    if (direct)
+        kill(child, number);
+    for (size_t i = 0; i < tree.count; i++)
+        if (!direct || tree.at[i].pid != child)
+            send_signal(&tree.at[i], number, false); /* also to a zombie: its threads may live on */
+    free(tree.at);
+}
+
+/* Kills children that /proc hides, by asking the kernel about one pid after the other. Their own children become ours, and usually
+ * have the next higher pids. So this returns as soon as there is a child to collect, and resumes at the first one that it killed. */
+static void kill_hidden_children(void)
+{
+    static pid_t resume;
+    char text[32];
+    pid_t limit = read_text(AT_FDCWD, "/proc/sys/kernel/pid_max", text, sizeof text) ? atoi(text) : MAX_PID;
+    pid_t pid = resume ? resume : getpid(), first = 0;
+    bool ended;
+
+    for (pid_t tried = 1; tried <= limit; tried++, pid = pid % limit + 1) {
+        if (has_child(P_PID, pid, &ended) && kill(pid, SIGKILL) == 0 && !first)
+            first = pid;
+        if (tried % 1024 == 0 && (!has_child(P_ALL, 0, &ended) || ended))
+            break;
+    }
+    resume = first ? first : pid;
+}
+
+bool tree_kill(void)
+{
+    cgroup_kill();
+    struct list tree = search(true);
+
+    /* Children first: if a parent's death orphaned a process group that has stopped members, the kernel would send SIGHUP to the
+     * whole group, and the command shares its group with our caller. */
+    for (size_t i = tree.count; i-- > 0;)
+        send_signal(&tree.at[i], SIGKILL, true);
+    free(tree.at);
+    if (partly_hidden && !adopts_others)
+        kill_hidden_children();
+    return tree.count > 0;
+}
+
+enum tree_state tree_kill_and_wait(int64_t until)
+{
+    for (int64_t pause_ms = 1;;) {
+        bool found = tree_kill(), collected = false;
+        pid_t pid;
+
+        while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+            collected = true;
+        if (pid < 0)
+            return TREE_DEAD;
+        /* The remaining children may be older than the tree. A tree that was alive when the search began had a child of ours at its
+         * top, which stayed in /proc until it was collected just now. So a search that found nothing proves that it is dead. */
+        if (adopts_others && !found)
+            return partly_hidden ? TREE_UNKNOWN : TREE_DEAD;
+        if (now_ms() > until)
+            return TREE_ALIVE;
+        if (collected)
+            continue;
+        nanosleep(&(struct timespec){.tv_nsec = (long)pause_ms * 1000000}, NULL);
+        pause_ms = pause_ms < LONGEST_PAUSE_MS ? pause_ms * 2 : LONGEST_PAUSE_MS;
+    }
+}
