@@ -3,14 +3,17 @@
 
 import contextlib
 import os
-import random
 import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+import ports
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -149,23 +152,6 @@ class Version:
 SERVER = os.environ.get("RL_TEST_SERVER", "redis-server")
 
 
-PORT_GUARDS = []
-
-
-def free_port():
-    """A port that the kernel gives to no connection, reserved until the program ends in the way of tests/support/net.c."""
-    first_ephemeral = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
-    ports = range(10000, first_ephemeral if first_ephemeral > 11000 else 65536)
-    for port in random.sample(ports, 1000):
-        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
-            guard = stack.enter_context(socket.socket(socket.AF_UNIX))
-            guard.bind(f"\0redlatch-test-port-{port}")
-            socket.create_server(("127.0.0.1", port)).close()
-            PORT_GUARDS.append(stack.pop_all())
-            return port
-    raise Broken("no free port on 127.0.0.1")
-
-
 def read_reply(stream):
     line = stream.readline().decode().removesuffix("\r\n")
     kind, text = line[:1], line[1:]
@@ -246,7 +232,7 @@ class Sentinel(Servers):
     def __init__(self, epoch):
         super().__init__(1)
         self.epoch = epoch
-        self.port, self.sentinel_port = free_port(), free_port()
+        self.port, self.sentinel_port = ports.reserve(), ports.reserve()
 
     def options(self, _index):
         return ["--bind", "127.0.0.1", "--port", self.port]
@@ -267,11 +253,11 @@ class Cluster(Servers):
 
     def __init__(self):
         super().__init__(3)
-        self.ports = [free_port() for _ in range(6)]  # The second half is for the cluster bus.
+        self.ports = [ports.reserve() for _ in range(6)]  # The second half is for the cluster bus.
 
     def options(self, index):
-        ports = ["--port", self.ports[index], "--cluster-port", self.ports[3 + index]]
-        return ["--bind", "127.0.0.1", *ports, "--cluster-enabled", "yes", "--cluster-config-file", f"nodes-{index}.conf"]
+        listen = ["--port", self.ports[index], "--cluster-port", self.ports[3 + index]]
+        return ["--bind", "127.0.0.1", *listen, "--cluster-enabled", "yes", "--cluster-config-file", f"nodes-{index}.conf"]
 
     def start(self, stack):
         if " v=6." in output(SERVER, "--version"):

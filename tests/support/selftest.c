@@ -18,6 +18,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -370,6 +371,90 @@ static void test_ports_are_reserved(void **state)
     for (int i = 0; i < COUNT; i++) {
         ts_port_release(guard[i]);
     }
+}
+
+/* ports.py and net.c see each other's reservations, and that of a script ends with the process that it names. */
+static bool is_reserved(int port)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    int n = snprintf(address.sun_path + 1, sizeof address.sun_path - 1, "redlatch-test-port-%d", port);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool taken = bind(fd, (struct sockaddr *)&address, (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)n)) != 0;
+    close(fd);
+    return taken;
+}
+
+static bool is_not_reserved(void *port)
+{
+    return !is_reserved(*(int *)port);
+}
+
+static int run_port_script(int out, void *arg)
+{
+    (void)arg;
+    dup2(out, STDOUT_FILENO);
+    /* meson compiles and runs this program in the build directory, so __FILE__ leads to the sources. */
+    execl("/bin/sh", "sh", "-c", "printf %5s $(\"${0%/*}/ports.py\" $$); exec sleep 60", __FILE__, (char *)NULL);
+    return 127;
+}
+
+static void test_ports_of_scripts(void **state)
+{
+    (void)state;
+    char text[6] = "";
+    int guard, port = ts_port_reserve(&guard);
+    assert_true(is_reserved(port));
+    ts_port_release(guard);
+
+    ts_child script = ts_child_start(run_port_script, NULL);
+    ts_child_read(&script, text, 5, 10000);
+    port = atoi(text);
+    assert_true(is_reserved(port));
+    kill(script.pid, SIGKILL);
+    ts_child_wait(&script, 10000);
+    assert_true(ts_eventually(10000, is_not_reserved, &port));
+}
+
+static void refused(void **state)
+{
+    (void)state;
+    ts_ok(shared, "NO-SUCH-COMMAND");
+}
+
+static void refused_in_a_transaction(void **state)
+{
+    (void)state;
+    ts_ok(shared, "MULTI");
+    ts_ok(shared, "SET text a");
+    ts_ok(shared, "INCR text");
+    ts_ok(shared, "EXEC");
+}
+
+static int run_refused(int out, void *in_a_transaction)
+{
+    return run_one(out, in_a_transaction ? refused_in_a_transaction : refused, "refused");
+}
+
+static void test_error_replies_fail(void **state)
+{
+    char text[8192] = "";
+    assert_string_equal(ts_ok(shared, "ECHO %s", "ERR only a text"), "ERR only a text");
+    ts_equal(ts_fork(run_refused, NULL, text, sizeof text - 1, NULL), 1);
+    ts_check(strstr(text, "NO-SUCH-COMMAND: ERR unknown command") != NULL, "%s", text);
+    memset(text, 0, sizeof text);
+    ts_equal(ts_fork(run_refused, state, text, sizeof text - 1, NULL), 1);
+    ts_check(strstr(text, "EXEC: OK\nERR value is not an integer") != NULL, "%s", text);
+}
+
+static void test_a_key_is_awaited_on_every_server(void **state)
+{
+    (void)state;
+    ts_servers servers;
+    ts_servers_start(&servers, 3, NULL);
+    ts_server_kill(servers.at[0]);
+    ts_set_px(servers.at[2], "k", "v", 200);
+    ts_await_key(&servers, "k", false);
+    ts_equal(ts_servers_holding(&servers, "k"), 0);
 }
 
 static void test_void(void **state)
@@ -1270,6 +1355,9 @@ int main(void)
         ts_test(test_clocks),
         ts_test(test_held_up),
         ts_test(test_ports_are_reserved),
+        ts_test(test_ports_of_scripts),
+        ts_test(test_error_replies_fail),
+        ts_test(test_a_key_is_awaited_on_every_server),
         ts_test(test_void),
         ts_test(test_resp),
         ts_test(test_sha1),

@@ -696,6 +696,25 @@ const char *ts_command(ts_server *server, const char *format, ...)
     return reply_text(server);
 }
 
+static bool has_error(const redisReply *reply)
+{
+    bool found = reply->type == REDIS_REPLY_ERROR;
+    for (size_t i = 0; !found && reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
+        found = has_error(reply->element[i]);
+    }
+    return found;
+}
+
+const char *ts_ok(ts_server *server, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    run(server, format, args);
+    va_end(args);
+    ts_check(!has_error(server->reply), "%s: %s: %s", server->url, format, reply_text(server));
+    return reply_text(server);
+}
+
 static int64_t parse_int(const ts_server *server, const char *what, const char *text)
 {
     char *end;
@@ -784,6 +803,15 @@ bool ts_wait_absent(ts_server *server, const char *key, int64_t ms)
 bool ts_wait_present(ts_server *server, const char *key, int64_t ms)
 {
     return ts_eventually(ms, is_as_wanted, &(struct presence){server, key, true});
+}
+
+void ts_await_key(ts_servers *servers, const char *key, bool present)
+{
+    for (int i = 0; i < servers->count; i++) {
+        ts_server *server = servers->at[i];
+        ts_check(!ts_server_is_up(server) || ts_eventually(COMMAND_MS, is_as_wanted, &(struct presence){server, key, present}),
+                 "%s still %s %s", server->url, present ? "lacks" : "has", key);
+    }
 }
 
 /* ---- INFO ------------------------------------------------------------------------------------------------------------------ */

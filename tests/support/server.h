@@ -78,6 +78,8 @@ void ts_servers_start(ts_servers *ret_servers, int count, const char *const *arg
 void ts_servers_start_with(ts_servers *ret_servers, int count, const ts_server_options *options);
 void ts_servers_stop(ts_servers *servers);
 int ts_servers_holding(ts_servers *servers, const char *key); /* on how many of the running, unpaused ones the key exists */
+/* Waits until each running, unpaused one has the key, or lacks it, or fails the test. A call of the library waits only for a quorum. */
+void ts_await_key(ts_servers *servers, const char *key, bool present);
 
 /* ---- Keys ------------------------------------------------------------------------------------------------------------------ */
 
@@ -99,6 +101,8 @@ bool ts_wait_present(ts_server *server, const char *key, int64_t ms); /* polls; 
 redisReply *ts_reply(ts_server *server, const char *format, ...);
 const char *ts_command(ts_server *server, const char *format, ...);
 int64_t ts_command_int(ts_server *server, const char *format, ...);
+/* Like ts_command, but an error reply fails the test, also one inside an array. Use it for each command that is meant to succeed. */
+const char *ts_ok(ts_server *server, const char *format, ...);
 
 /* Writes a snapshot, or fails the test. A server refuses SAVE for a moment after a replica's full synchronization. */
 void ts_save(ts_server *server);

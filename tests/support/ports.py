@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Ports of 127.0.0.1 for tests in Python and in the shell. They share their reservations with ts_port_reserve of net.c.
+
+usage: ports.py PID      prints a free port, which stays reserved until that process ends: port=$(tests/support/ports.py $$)
+"""
+
+import contextlib
+import os
+import random
+import socket
+import sys
+import time
+from pathlib import Path
+
+LOWEST = 10000
+guards = []
+
+
+def take(port):
+    """Whether the port was free. It is then reserved until this program ends."""
+    with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+        guard = stack.enter_context(socket.socket(socket.AF_UNIX))
+        guard.bind(f"\0redlatch-test-port-{port}")
+        socket.create_server(("127.0.0.1", port)).close()
+        guards.append(guard)
+        stack.pop_all()
+        return True
+    return False
+
+
+def reserve():
+    """A port that no other test gets, and that the kernel gives to no outgoing connection."""
+    first_ephemeral = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+    for port in random.sample(range(LOWEST, first_ephemeral if first_ephemeral > LOWEST + 1000 else 65536), 1000):
+        if take(port):
+            return port
+    raise OSError("no free port on 127.0.0.1")
+
+
+def hold_while_alive(pid):
+    """Keeps no descriptor but the reservation, since the caller may wait for the end of a pipe or a connection."""
+    guard = guards[0].fileno()
+    os.closerange(0, guard)
+    os.closerange(guard + 1, 1024)
+    with contextlib.suppress(ProcessLookupError):
+        while True:
+            os.kill(pid, 0)
+            time.sleep(0.2)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2 or not sys.argv[1].isdigit():
+        sys.exit(__doc__)
+    print(reserve(), flush=True)
+    if os.fork() == 0:
+        hold_while_alive(int(sys.argv[1]))
+        os._exit(0)
