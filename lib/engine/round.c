@@ -11,7 +11,7 @@
 #include <string.h>
 
 enum { NO_PLACE = RL_MAX_NODES }; /* a node where we have none */
-enum { MOST_FREE_SINGLES = 1024, MOST_FREE_BATCHES = 64 };
+enum { MOST_FREE_SINGLES = RLI_POOL_SIZE(1024), MOST_FREE_BATCHES = RLI_POOL_SIZE(64) };
 
 /* ---- Rounds and slots ------------------------------------------------------------------------------------------------------------- */
 

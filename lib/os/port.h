@@ -28,6 +28,18 @@ void *rli_mempcpy(void *to, const void *from, size_t size);
 char *rli_secure_getenv(const char *name);
 #endif
 
+/* The most freed objects that a pool keeps for reuse. Under AddressSanitizer it keeps none, or a use after free would go unseen. */
+#ifdef __has_feature
+#if __has_feature(address_sanitizer)
+#define RLI_POOL_SIZE(most) 0
+#endif
+#elif defined(__SANITIZE_ADDRESS__)
+#define RLI_POOL_SIZE(most) 0
+#endif
+#ifndef RLI_POOL_SIZE
+#define RLI_POOL_SIZE(most) (most)
+#endif
+
 RLI_COLD void *rli_calloc(size_t size); /* zeroed; NULL if out of memory */
 void *rli_realloc(void *memory, size_t size);
 void rli_free(void *memory);
