@@ -12,13 +12,13 @@ static bool ask(struct rli_node *node, enum rli_question question, struct rli_re
 {
     static const char time[] = "*1\r\n$4\r\nTIME\r\n"; /* Each lock cycle sends this. */
     bool is_plain_time = question == RLI_ASK_TIME && node->conn.plain_time;
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
     if (question != RLI_ASK_TIME)
-        rli_command_ask(&command, question);
+        rli_command_ask(command, question);
     else if (!is_plain_time)
-        rli_command_read_canary(&command, node->canary_key);
-    if (is_plain_time ? !rli_node_write_bytes(node, time, sizeof time - 1) : !rli_node_write(node, &command))
+        rli_command_read_canary(command, node->canary_key);
+    if (is_plain_time ? !rli_node_write_bytes(node, time, sizeof time - 1) : !rli_node_write(node, command))
         return false;
     rli_node_owed(node, request, now);
     return true;
@@ -26,8 +26,6 @@ static bool ask(struct rli_node *node, enum rli_question question, struct rli_re
 
 static bool prove(struct rli_node *node, rli_instant now)
 {
-    struct rli_command command;
-
     if (node->conn.outdated)
         rli_node_log_in(node, now);
     if (rli_node_has_rested(node, now) && node->trust.lineage.state == RLI_REQUEST_IDLE &&
@@ -38,8 +36,9 @@ static bool prove(struct rli_node *node, rli_instant now)
             continue;
         if (!node->env->proxy && !ask(node, RLI_ASK_TIME, &node->trust.clocks[i], now))
             break;
-        rli_command_words(&command, "GET", node->canary_key);
-        if (!rli_node_write(node, &command))
+        RLI_BORROW_COMMAND(command, node->env, own);
+        rli_command_words(command, "GET", node->canary_key);
+        if (!rli_node_write(node, command))
             break;
         rli_node_owed(node, &node->trust.proofs[i], now);
         node->trust.proved_to = node->conn.written;

@@ -20,15 +20,14 @@ static const struct shape {
 };
 
 /* Are all keys of the `count` calls that are formatted at `bytes` in one hash slot? */
-static bool is_one_slot(const char *bytes, const struct shape *shape, uint32_t count)
+static bool is_one_slot(const char *bytes, const struct shape *shape, uint32_t count, struct rli_command *one)
 {
-    struct rli_command one;
     int slot = -1;
 
     for (uint32_t i = 0; i < count; i++) {
-        bytes = rli_parse(bytes, &one);
+        bytes = rli_parse(bytes, one);
         for (uint32_t key = FIRST_KEY; key < FIRST_KEY + shape->keys; key++) {
-            int next = rli_hash_slot(one.argv[key], one.length[key]);
+            int next = rli_hash_slot(one->argv[key], one->length[key]);
             if (slot >= 0 && next != slot)
                 return false;
             slot = next;
@@ -38,22 +37,20 @@ static bool is_one_slot(const char *bytes, const struct shape *shape, uint32_t c
 }
 
 /* Builds one call from the `count` calls that are formatted at `bytes`. */
-static void combine(const char *bytes, const struct shape *shape, uint32_t count, struct rli_command *ret)
+static void combine(const char *bytes, const struct shape *shape, uint32_t count, struct rli_command *one, struct rli_command *ret)
 {
-    struct rli_command one;
-
     for (uint32_t i = 0; i < count; i++) {
-        bytes = rli_parse(bytes, &one);
+        bytes = rli_parse(bytes, one);
         for (uint32_t word = 0; word < shape->keys + shape->args; word++) {
             uint32_t at = word < shape->keys ? word * count + i : shape->keys * count + i * shape->args + word - shape->keys;
-            ret->argv[FIRST_KEY + at] = one.argv[FIRST_KEY + word];
-            ret->length[FIRST_KEY + at] = one.length[FIRST_KEY + word];
+            ret->argv[FIRST_KEY + at] = one->argv[FIRST_KEY + word];
+            ret->length[FIRST_KEY + at] = one->length[FIRST_KEY + word];
         }
         if (i > 0)
             continue;
         rli_command_begin(ret);
-        rli_arg(ret, one.argv[0], one.length[0]);
-        rli_arg(ret, one.argv[1], one.length[1]);
+        rli_arg(ret, one->argv[0], one->length[0]);
+        rli_arg(ret, one->argv[1], one->length[1]);
         rli_arg_number(ret, (int64_t)shape->keys * count);
     }
     ret->argc = (int)(FIRST_KEY + (shape->keys + shape->args) * count);
@@ -73,17 +70,18 @@ void rli_batch_merge(struct rli_node *node)
     const struct shape *shape = &shapes[batch->kind];
     size_t size = (size_t)(batch->end - batch->start);
     struct rli_out *out = &node->out;
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
+    RLI_BORROW_COMMAND(one, node->env, parsed);
 
     if (batch->is_native || !is_unsent_tail(node))
         return;
     if (!rli_out_reserve(out, size)) /* The merged call is shorter, and is formatted behind the others. */
         return;
     char *end = out->bytes + out->to, *start = end - size;
-    if (node->conn.greeting.cluster && !is_one_slot(start, shape, batch->count))
+    if (node->conn.greeting.cluster && !is_one_slot(start, shape, batch->count, one))
         return;
-    combine(start, shape, batch->count, &command);
-    size_t merged = rli_format(&command, end, size);
+    combine(start, shape, batch->count, one, command);
+    size_t merged = rli_format(command, end, size);
     assert(merged <= size);
     memcpy(start, end, merged);
     out->to -= size - merged;

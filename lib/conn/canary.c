@@ -344,15 +344,15 @@ static bool is_new_to_others(const struct rli_node *node, const struct rli_canar
 static void write_canary(struct rli_node *node, const struct rli_canary *old, bool fresh, rli_instant now)
 {
     struct rli_canary begun = begin_canary(node);
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
     node->trust.exposed = is_new_to_others(node, old);
     if (fresh || node->trust.exposed) /* holders have to see that there was a mark */
         rli_canary_mark_new(&begun, fresh ? node->env->terms.nodes : 0);
-    rli_command_enrol(&command, node->canary_key, old, &begun, NULL);
+    rli_command_enrol(command, node->canary_key, old, &begun, NULL);
     node->trust.enrolling = RLI_ENROL_REPLACE;
     node->trust.step_unrecorded = false;
-    send_enrolment(node, &command, now);
+    send_enrolment(node, command, now);
 }
 
 /* T3, T5: a primary's canary waits for a poll that starts after the old one was read. */
@@ -395,12 +395,12 @@ RLI_COLD void rli_node_write_canary(struct rli_node *node, rli_instant now)
  * older one could hide a data loss. */
 static void copy_canary(struct rli_node *node, const struct rli_canary *old, rli_instant now)
 {
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
-    rli_command_enrol(&command, node->canary_key, old, &node->trust.last, "");
-    rli_arg_number(&command, node->conn.canary_read_ms + RLI_POLL_VALIDITY / RLI_MS);
+    rli_command_enrol(command, node->canary_key, old, &node->trust.last, "");
+    rli_arg_number(command, node->conn.canary_read_ms + RLI_POLL_VALIDITY / RLI_MS);
     node->trust.enrolling = old->length ? RLI_ENROL_COPY_OVER : RLI_ENROL_COPY;
-    send_enrolment(node, &command, now);
+    send_enrolment(node, command, now);
 }
 
 static bool may_copy_canary(const struct rli_node *node)
@@ -439,25 +439,32 @@ RLI_COLD void rli_node_succeed(struct rli_node *node, const struct rli_node *pre
 /* Asks for the one that is there, and how old it is. `for_reader`: nothing is written afterwards either. */
 static void learn(struct rli_node *node, bool for_reader, rli_instant now)
 {
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
-    rli_command_read_canary(&command, node->canary_key);
+    rli_command_read_canary(command, node->canary_key);
     node->trust.enrolling = for_reader ? RLI_ENROL_LOOK : RLI_ENROL_LEARN;
-    send_enrolment(node, &command, now);
+    send_enrolment(node, command, now);
+}
+
+static void write_amendment(struct rli_node *node, rli_instant now)
+{
+    struct rli_trusted *trust = &node->trust;
+    struct rli_canary amended =
+        rli_canary_amend(&trust->canary, trust->to_complete ? node->conn.greeting.sight.run : NULL, trust->to_revoke);
+    RLI_BORROW_COMMAND(command, node->env, own);
+
+    rli_command_enrol(command, node->canary_key, &trust->canary, &amended, "");
+    trust->enrolling = RLI_ENROL_AMEND;
+    send_enrolment(node, command, now);
 }
 
 RLI_COLD void rli_node_amend(struct rli_node *node, rli_instant now)
 {
-    struct rli_trusted *trust = &node->trust;
-    struct rli_canary amended;
-    struct rli_command command;
+    const struct rli_trusted *trust = &node->trust;
 
     if (!(trust->to_revoke || trust->to_complete) || !trust->intent || !trust->canary.length || !rli_node_may_enrol(node))
         return;
-    amended = rli_canary_amend(&trust->canary, trust->to_complete ? node->conn.greeting.sight.run : NULL, trust->to_revoke);
-    rli_command_enrol(&command, node->canary_key, &trust->canary, &amended, "");
-    trust->enrolling = RLI_ENROL_AMEND;
-    send_enrolment(node, &command, now);
+    write_amendment(node, now);
     if (trust->to_revoke && node->role == RLI_ROLE_PRIMARY)
         node->sink->revokes(node, now);
 }

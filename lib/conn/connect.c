@@ -462,7 +462,7 @@ void rli_node_insecure(struct rli_node *node, const char *words, bool denied, rl
 static bool greet(struct rli_node *node)
 {
     struct rli_greeting *greeting = &node->conn.greeting;
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
     if (node->role == RLI_ROLE_SOURCE)
         rli_greeting_plan_login(greeting, node->url);
@@ -476,8 +476,8 @@ static bool greet(struct rli_node *node)
     if ((greeting->hello && greeting->wants_resp3) || node->env->connector)
         rli_codec_speak_resp3(node->conn.codec);
     for (uint32_t i = 0; i < greeting->count; i++) {
-        rli_greeting_command(greeting, i, node->url, node->env, node->canary_key, &command);
-        if (!rli_node_write(node, &command))
+        rli_greeting_command(greeting, i, node->url, node->env, node->canary_key, command);
+        if (!rli_node_write(node, command))
             return false;
     }
     return true;

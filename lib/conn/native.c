@@ -37,10 +37,10 @@ static void on_trial(struct rli_node *node, const struct rli_request *request, c
 RLI_COLD static void try_command(struct rli_node *node, const struct rli_command *script, rli_instant now)
 {
     int token = script->argc - 1;
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
-    build(node, script->argv[KEY], script->length[KEY], script->argv[token] + 1, script->length[token] - 1, &command);
-    if (!rli_node_write(node, &command))
+    build(node, script->argv[KEY], script->length[KEY], script->argv[token] + 1, script->length[token] - 1, command);
+    if (!rli_node_write(node, command))
         return;
     node->conn.native = RLI_NATIVE_TRYING;
     node->native_trial.on_reply = on_trial;
@@ -77,7 +77,7 @@ bool rli_native_write(struct rli_node *node, struct rli_request *request, const 
     struct rli_out *out = &node->out;
     size_t room = FRAMING + script->length[KEY] + script->length[TOKEN] + FRAMING;
     size_t queue_len = script->length[QUEUE];
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
     char head[FRAMING];
 
     if (!rli_out_reserve(out, room + FRAMING + queue_len))
@@ -85,8 +85,8 @@ bool rli_native_write(struct rli_node *node, struct rli_request *request, const 
     char *end = out->bytes + out->to, *at = end - batch->queues_size - (batch->count ? format_exists(head, batch->count) : 0);
     const char *queues = memmove(at + room, end - batch->queues_size, batch->queues_size);
 
-    build(node, script->argv[KEY], script->length[KEY], script->argv[TOKEN], script->length[TOKEN], &command);
-    at += rli_format(&command, at, room);
+    build(node, script->argv[KEY], script->length[KEY], script->argv[TOKEN], script->length[TOKEN], command);
+    at += rli_format(command, at, room);
     request->end = node->conn.written + (uint64_t)(at - end);
     at += format_exists(at, batch->count + 1);
     char *next = (char *)memmove(at, queues, batch->queues_size) + batch->queues_size;

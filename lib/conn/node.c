@@ -37,25 +37,25 @@ static bool write_command(struct rli_node *node, struct rli_request *request, co
 RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_request *request, const char *bytes, size_t size,
                                           rli_instant now)
 {
-    struct rli_command command;
-
     if (node->conn.outdated)
         rli_node_log_in(node, now);
     if (request->listens && !rli_node_listen(node, now))
         return NOT_WANTED;
-    request->proves = request->proves && rli_node_lets_prove(node, now);
-    if (!bytes && !node->sink->build(request, &command))
-        return NOT_WANTED;
     if (request->intent && (node->trust.to_revoke || node->trust.to_complete))
         rli_node_amend(node, now);
+    RLI_BORROW_COMMAND(command, node->env, request);
+
+    request->proves = request->proves && rli_node_lets_prove(node, now);
+    if (!bytes && !node->sink->build(request, command))
+        return NOT_WANTED;
     if (request->extends && request->intent)
         rli_node_ask_first(node, now);
     node->sink->sent(request, now);
     if (!bytes)
-        request->batch = (uint8_t)command.batch;
-    request->native = request->native && !request->alone && rli_native_choose(node, bytes, &command, now);
+        request->batch = (uint8_t)command->batch;
+    request->native = request->native && !request->alone && rli_native_choose(node, bytes, command, now);
     rli_batch_prepare(node, request);
-    if (request->native ? !rli_native_write(node, request, &command) : !write_command(node, request, bytes, size, &command))
+    if (request->native ? !rli_native_write(node, request, command) : !write_command(node, request, bytes, size, command))
         return NO_MEMORY;
     request->sent = now;
     node->conn.asked = true;
@@ -74,14 +74,14 @@ RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_requ
 static void send_kills(struct rli_node *node, rli_instant now)
 {
     struct rli_ghosts *ghosts = &node->ghosts;
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
     bool sent = false;
 
     rli_ghosts_begin(ghosts);
     for (uint32_t i = 0; i < ghosts->lost_count; i++) {
-        if (!rli_ghosts_kill(ghosts, i, &command))
+        if (!rli_ghosts_kill(ghosts, i, command))
             continue;
-        if (!rli_node_write(node, &command)) {
+        if (!rli_node_write(node, command)) {
             ghosts->blind = true;
             continue;
         }

@@ -74,11 +74,11 @@ RLI_COLD void rli_node_note_failure(struct rli_node *node, int outcome, int sys_
 /* CLIENT SETINFO came with Redis 7.2. */
 void rli_node_introduce(struct rli_node *node, rli_instant now)
 {
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
     for (int i = 0; i < 2 && node->conn.greeting.version >= 702 && !node->unwanted; i++) {
-        rli_command_words(&command, "CLIENT", "SETINFO", i ? "LIB-VER" : "LIB-NAME", i ? RL_VERSION_STRING : "redlatch");
-        if (rli_node_write(node, &command))
+        rli_command_words(command, "CLIENT", "SETINFO", i ? "LIB-VER" : "LIB-NAME", i ? RL_VERSION_STRING : "redlatch");
+        if (rli_node_write(node, command))
             rli_node_owed(node, &node->introductions[i], now);
     }
 }
@@ -88,7 +88,7 @@ RLI_COLD void rli_node_log_in(struct rli_node *node, rli_instant now)
 {
     enum { FRAMING = 128 };
     const struct rli_url *url = node->url;
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
     if (node->conn.logging_in) /* the answer comes first */
         return;
@@ -96,11 +96,11 @@ RLI_COLD void rli_node_log_in(struct rli_node *node, rli_instant now)
         return; /* with the next request, then */
     node->conn.outdated = false;
     node->conn.logging_in = true;
-    rli_command_words(&command, "AUTH", url->user, url->password);
-    (void)rli_node_write(node, &command);
+    rli_command_words(command, "AUTH", url->user, url->password);
+    (void)rli_node_write(node, command);
     rli_node_owed(node, &node->login, now);
-    rli_command_words(&command, node->conn.greeting.version ? "HELLO" : "PING");
-    (void)rli_node_write(node, &command);
+    rli_command_words(command, node->conn.greeting.version ? "HELLO" : "PING");
+    (void)rli_node_write(node, command);
     rli_node_owed(node, &node->login_end, now);
 }
 
@@ -139,12 +139,12 @@ const char *rli_node_channel(const struct rli_node *node)
 
 RLI_COLD bool rli_node_listen(struct rli_node *node, rli_instant now)
 {
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
     if (!rli_node_channel(node) || node->listening)
         return node->listening;
-    rli_command_words(&command, "SUBSCRIBE", node->channel);
-    node->listening = rli_node_write(node, &command);
+    rli_command_words(command, "SUBSCRIBE", node->channel);
+    node->listening = rli_node_write(node, command);
     if (node->listening)
         rli_node_owed(node, &node->subscribing, now);
     return node->listening;

@@ -16,10 +16,10 @@ static bool applies(const struct rli_sources *sources, uint32_t count)
 
 static void cover(struct rli_sources *sources, struct rli_shard *shard, rli_instant now)
 {
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, sources->voter->servers->env, own);
 
-    rli_command_words(&command, "SET", shard->canary, "lost", "NX");
-    if (rli_sources_send(sources, &shard->primary, &command, now))
+    rli_command_words(command, "SET", shard->canary, "lost", "NX");
+    if (rli_sources_send(sources, &shard->primary, command, now))
         shard->covered_in = sources->poll;
 }
 

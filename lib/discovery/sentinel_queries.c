@@ -101,10 +101,10 @@ static void write_query(struct rli_sentinel_queries *queries, struct rli_node *n
 {
     static const char *const names[RLI_SENTINEL_QUERIES] = {"MYID", "server", "SENTINELS", "GET-MASTER-ADDR-BY-NAME"};
     struct rli_request *request = &queries->requests[query];
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, node->env, own);
 
-    rli_command_words(&command, query == RLI_QUERY_UPTIME ? "INFO" : "SENTINEL", names[query], service);
-    if (request->state != RLI_REQUEST_IDLE || !rli_node_write(node, &command))
+    rli_command_words(command, query == RLI_QUERY_UPTIME ? "INFO" : "SENTINEL", names[query], service);
+    if (request->state != RLI_REQUEST_IDLE || !rli_node_write(node, command))
         return;
     request->on_reply = query == RLI_QUERY_ID ? on_id : query == RLI_QUERY_UPTIME ? on_uptime : on_array;
     rli_node_owed(node, request, now);

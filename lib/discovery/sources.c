@@ -197,15 +197,15 @@ static void on_id(struct rli_node *node, const struct rli_request *request, cons
  * changes its id. Call this while source->answer is still the last poll's. */
 static void ask_for_id(struct rli_source *source, rli_instant now)
 {
-    struct rli_command command;
+    RLI_BORROW_COMMAND(command, source->node->env, own);
 
     if (source->node->conn.asked && source->answer.self && !source->id_refused)
         return;
     source->id[0] = '\0';
     source->id_refused = false;
-    rli_command_words(&command, "CLUSTER", "MYID");
+    rli_command_words(command, "CLUSTER", "MYID");
     source->id_request.on_reply = on_id;
-    if (source->id_request.state == RLI_REQUEST_IDLE && rli_node_write(source->node, &command))
+    if (source->id_request.state == RLI_REQUEST_IDLE && rli_node_write(source->node, command))
         rli_node_owed(source->node, &source->id_request, now);
 }
 

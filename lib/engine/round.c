@@ -627,14 +627,28 @@ struct rli_answer rli_round_refusal(const struct rli_round *round, uint32_t node
     return rli_answer_lost(round->kind == RLI_RELEASE ? RL_NODE_LATE : RL_NODE_NOT_ASKED, 0);
 }
 
+/* Formats the command once for all nodes that are asked the same. Returns its size, or 0 if each node has to build its own. */
+static size_t format_for_all(const struct rli_round *round, uint8_t *ret_batch)
+{
+    struct rli_buffers *buffers = &round->rounds->env->buffers;
+    RLI_BORROW_COMMAND(command, round->rounds->env, request);
+
+    /* A connection that fails while one round is put can make an operation put the next. */
+    if (buffers->formatted_in_use || !rli_round_build(round, NO_PLACE, round->whole_script, command))
+        return 0;
+    size_t size = rli_format(command, buffers->formatted, sizeof buffers->formatted);
+
+    *ret_batch = (uint8_t)command->batch;
+    buffers->formatted_in_use = size <= sizeof buffers->formatted;
+    return buffers->formatted_in_use ? size : 0;
+}
+
 RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_instant deadline, rli_instant now)
 {
     struct rli_rounds *rounds = round->rounds;
     uint32_t refused = 0, alike = round->ticket ? mask & ~rli_bit(round->ticket->node) : mask;
-    struct rli_command command;
+    struct rli_buffers *buffers = &rounds->env->buffers;
     struct rli_answer why;
-    char bytes[8192]; /* once for all nodes that are asked the same; what does not fit is formatted by each */
-    size_t size = 0;
 
     if (!is_wanted(round))
         return mask;
@@ -642,13 +656,9 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         alike &= ~rounds->plain;
     if (round->kind == RLI_VOUCH || may_prove(round)) /* the command depends on the connection */
         alike = 0;
-    if (alike && rli_round_build(round, NO_PLACE, round->whole_script, &command))
-        size = rli_format(&command, bytes, sizeof bytes);
-    if (size > sizeof bytes)
-        alike = 0;
     struct rli_request common = common_request(round, deadline);
+    size_t size = alike ? format_for_all(round, &common.batch) : 0;
 
-    common.batch = (uint8_t)(size ? command.batch : RLI_BATCH_NONE);
     rli_voters_find_needed(rounds->voters, now);
     for (uint32_t i = 0; i < rounds->env->terms.nodes; i++) {
         if (!(mask & rli_bit(i)))
@@ -657,7 +667,7 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         round->requests[i].route = new_route(round, i);
         if (!refuses(round, i, now, &why)) {
             struct rli_request *request = open_request(round, i, &common);
-            if (rli_node_send(request->route, request, alike & rli_bit(i) ? bytes : NULL, size, now)) {
+            if (rli_node_send(request->route, request, size && alike & rli_bit(i) ? buffers->formatted : NULL, size, now)) {
                 round->waits |= request->state == RLI_REQUEST_WAITING;
                 continue;
             }
@@ -673,6 +683,8 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         if (why.outcome == RL_NODE_GRACE || why.outcome == RL_NODE_ERROR)
             rli_node_look_again(route_of(round, i), intent_of(round), now);
     }
+    if (size)
+        buffers->formatted_in_use = false;
     return refused;
 }
 

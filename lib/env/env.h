@@ -9,6 +9,7 @@
 #include "core/machine.h"
 #include "core/trust.h"
 #include "env/address_map.h"
+#include "env/buffers.h"
 #include "env/counters.h"
 #include "os/port.h"
 #include "proto/script.h"
@@ -44,6 +45,7 @@ struct rli_env {
     rl_stats_values counts;
     struct rli_groups *groups; /* NULL: all locks are counted together (env.h) */
     struct rli_log *log;       /* NULL: nobody wants records (log.h) */
+    struct rli_buffers buffers;
 };
 
 /* Each seed of a pause differs from the last; whoever draws from it does the mixing. */

@@ -8,6 +8,7 @@
 #include "io/tls.h"
 #include "os/semaphore.h"
 
+#include <poll.h>
 #include <pthread.h>
 
 /* ---- pump.c ---------------------------------------------------------------------------------- */
@@ -31,8 +32,9 @@ void rli_pump_watch(struct rli_pump *pump, rli_instant now);
 void rli_pump_ready(struct rli_pump *pump, uint32_t connection, bool readable, bool writable, rli_instant now);
 
 void rli_pump_readable(struct rli_pump *pump, struct rli_node *node, rli_instant now);
-/* What a thread that waited by itself has got. */
-void rli_pump_received(struct rli_node *node, const char *bytes, ssize_t size, rli_instant now);
+/* For a thread that waits by reading: RLI_READ_SIZE bytes to read into; and the result of that read, which returns the buffer. */
+char *rli_pump_borrow_input(const struct rli_node *node);
+void rli_pump_received(struct rli_node *node, ssize_t size, rli_instant now);
 void rli_pump_writable(struct rli_node *node, rli_instant now);
 
 /* Around a system call on the descriptors without the mutex. Meanwhile a connection that is done with is only shut down, which wakes
@@ -70,7 +72,8 @@ struct rli_keeper {
     struct rli_waker *waker; /* NULL: there is none */
     bool resting;
     bool stop;
-    rli_instant until; /* resting: when it looks up at the latest */
+    rli_instant until;                          /* resting: when it looks up at the latest */
+    struct pollfd fds[RLI_MAX_CONNECTIONS + 1]; /* resting: what it waits for */
 };
 
 struct rli_poll {
@@ -81,11 +84,12 @@ struct rli_poll {
     uint32_t rising;                          /* sleepers that are done, and have not got the mutex yet */
     struct rli_waiter *called, **last_called; /* The driver wakes these at the end of its turn. last_called: NULL at other times */
     bool driving;
-    const struct rli_waiter *driver;      /* while driving: whom it drives for, or NULL */
-    rli_instant driven_until;             /* ... and when it looks up at the latest */
-    void (*tell)(struct rli_poll *poll);  /* the keeper: locks have something to tell. Leaves the mutex meanwhile */
-    void (*woken)(struct rli_poll *poll); /* the driver was woken before its time, perhaps */
-    bool silent;                          /* the only node has not answered at once: wait for it in the ordinary way */
+    const struct rli_waiter *driver;            /* while driving: whom it drives for, or NULL */
+    rli_instant driven_until;                   /* ... and when it looks up at the latest */
+    void (*tell)(struct rli_poll *poll);        /* the keeper: locks have something to tell. Leaves the mutex meanwhile */
+    void (*woken)(struct rli_poll *poll);       /* the driver was woken before its time, perhaps */
+    bool silent;                                /* the only node has not answered at once: wait for it in the ordinary way */
+    struct pollfd fds[RLI_MAX_CONNECTIONS + 1]; /* what the driver waits for */
 };
 
 void rli_poll_init(struct rli_poll *poll, struct rli_engine *engine, pthread_mutex_t *mutex);

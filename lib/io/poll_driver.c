@@ -12,10 +12,6 @@
 
 #include "os/sock.h"
 
-#include <poll.h>
-
-enum { READ_SIZE = 16 * 1024 };
-
 static const rli_span patience = 5 * RLI_MS; /* of a driver that reads */
 
 /* poll(2), under a name that no variable hides. */
@@ -224,22 +220,21 @@ RLI_HOT static rli_instant wait_by_reading(struct rli_poll *poll, struct rli_nod
     struct rli_link *link = &node->link;
     int fd = link->fd;
     uint32_t serial = link->serial;
-    char bytes[READ_SIZE];
+    char *bytes = rli_pump_borrow_input(node);
     rli_instant now;
     ssize_t n;
 
     poll->pump.lent = true;
     rli_link_hold(link);
     pthread_mutex_unlock(mutex);
-    n = rli_sock_wait(fd, bytes, sizeof bytes);
+    n = rli_sock_wait(fd, bytes, RLI_READ_SIZE);
     pthread_mutex_lock(mutex);
     rli_link_let_go(link);
     poll->pump.lent = poll->driving = false;
     poll->last_called = &poll->called;
     poll->silent = n == 0;
     now = rli_now();
-    if (serial == link->serial && link->fd >= 0)
-        rli_pump_received(node, bytes, n, now);
+    rli_pump_received(node, serial == link->serial && link->fd >= 0 ? n : 0, now);
     return now;
 }
 
@@ -247,7 +242,7 @@ RLI_HOT static rli_instant wait_by_reading(struct rli_poll *poll, struct rli_nod
 static rli_instant wait_by_polling(struct rli_poll *poll)
 {
     const struct rli_engine *engine = poll->pump.engine;
-    struct pollfd fds[RLI_MAX_CONNECTIONS + 1];
+    struct pollfd *fds = poll->fds;
     uint32_t count = node_count(poll);
     rli_instant now;
     int ready;
@@ -319,6 +314,7 @@ RLI_HOT static void turn(struct rli_poll *poll, const struct rli_waiter *waiter,
         node->link.watched_write = rli_pump_wants_write(node);
     }
     rli_waker_set(engine->env->waker, poll->driven_until); /* if that is past, it is readable */
+    assert(!poll->driving);
     poll->driving = true;
     struct rli_node *read = node_to_read(poll);
     now = read && lend(&read->link) ? wait_by_reading(poll, read) : wait_by_polling(poll);
@@ -396,7 +392,7 @@ static void rest(struct rli_poll *poll)
 {
     pthread_mutex_t *mutex = poll->mutex;
     struct rli_keeper *keeper = &poll->keeper;
-    struct pollfd fds[RLI_MAX_CONNECTIONS + 1];
+    struct pollfd *fds = keeper->fds;
     uint32_t count = node_count(poll);
 
     hand_over(poll);

@@ -8,7 +8,7 @@
 
 #include <errno.h>
 
-enum { READ_SIZE = 16 * 1024, MOST_READS = 16 };
+enum { MOST_READS = 16 };
 
 static const struct rli_servers *servers_of(const struct rli_pump *pump)
 {
@@ -333,11 +333,10 @@ void rli_pump_watch(struct rli_pump *pump, rli_instant now)
     }
 }
 
-/* What came is for TLS; the node gets what it says. */
-RLI_COLD static void decipher(struct rli_node *node, const char *bytes, size_t size, rli_instant now)
+/* What came is for TLS, which copies it; the node gets what it says, in the same buffer. */
+RLI_COLD static void decipher(struct rli_node *node, char bytes[RLI_READ_SIZE], size_t size, rli_instant now)
 {
     struct rli_link *link = &node->link;
-    char plain[READ_SIZE];
     ssize_t n;
 
     if (!rli_tls_receive(link->tls, bytes, size)) {
@@ -345,11 +344,11 @@ RLI_COLD static void decipher(struct rli_node *node, const char *bytes, size_t s
         return;
     }
     do {
-        n = rli_tls_read(link->tls, plain, sizeof plain);
+        n = rli_tls_read(link->tls, bytes, RLI_READ_SIZE);
         if (n >= 0 && node->conn.securing && rli_tls_is_secure(link->tls))
             rli_node_connected(node, now);
         if (n > 0)
-            rli_node_received(node, plain, (size_t)n, now);
+            rli_node_received(node, bytes, (size_t)n, now);
     } while (n > 0 && !(node->want & RLI_WANT_CLOSE));
     if (n < 0 && node->state != RLI_NODE_DRAINING) /* that one is read to the end of the stream */
         ended(node, link, (int)-n, now);
@@ -357,30 +356,39 @@ RLI_COLD static void decipher(struct rli_node *node, const char *bytes, size_t s
         rli_node_mark_dirty(node);
 }
 
-void rli_pump_received(struct rli_node *node, const char *bytes, ssize_t size, rli_instant now)
+char *rli_pump_borrow_input(const struct rli_node *node)
 {
+    assert(!node->env->buffers.input_in_use);
+    node->env->buffers.input_in_use = true;
+    return node->env->buffers.input;
+}
+
+void rli_pump_received(struct rli_node *node, ssize_t size, rli_instant now)
+{
+    char *bytes = node->env->buffers.input;
+
     if (node->want & RLI_WANT_CLOSE) /* the node is done with this connection */
-        return;
+        size = 0;
     if (size < 0)
         ended(node, &node->link, (int)-size, now);
     else if (size > 0 && node->link.tls)
         decipher(node, bytes, (size_t)size, now);
     else if (size > 0)
         rli_node_received(node, bytes, (size_t)size, now);
+    node->env->buffers.input_in_use = false;
 }
 
 /* to_end: until there is nothing more or the stream ends, not just until a read is short, after which more is unlikely. */
 RLI_HOT static void read_node(struct rli_pump *pump, struct rli_node *node, bool to_end, rli_instant now)
 {
     struct rli_link *link = &node->link;
-    char bytes[READ_SIZE];
 
     for (int reads = 0; reads < MOST_READS && link->fd >= 0 && !link->connecting && !pump->lent; reads++) {
         if (node->want & RLI_WANT_CLOSE)
             return;
-        ssize_t n = rli_sock_receive(link->fd, bytes, sizeof bytes);
-        rli_pump_received(node, bytes, n, now);
-        if (n <= 0 || (n < READ_SIZE && !to_end))
+        ssize_t n = rli_sock_receive(link->fd, rli_pump_borrow_input(node), RLI_READ_SIZE);
+        rli_pump_received(node, n, now);
+        if (n <= 0 || (n < RLI_READ_SIZE && !to_end))
             return;
     }
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The library as one file. The suite `smallest` runs on the build without modules, and `each_module` leaves out one at a time.
+# The library as one file. The suite `smallest` runs on the build without modules, and `each_module` leaves out one at a time, or none.
 if get_option('optimization') != '1' # Only the builds of tests/run.sh run these, and others would compile them for nothing.
   subdir_done()
 endif
@@ -10,10 +10,12 @@ amalgamation = custom_target(
   depends: redlatch_static_lib, # which changes whenever a source does
   build_by_default: false,
 )
+optimization = {'smallest': ['-Os', '-DNDEBUG'], 'none': ['-O2', '-DNDEBUG']}
 omissions = {'smallest': []}
 foreach module : module_flags
   omissions += {'smallest': omissions['smallest'] + '-D@0@=0'.format(module), module: ['-D@0@=0'.format(module)]}
 endforeach
+omissions += {'none': []}
 foreach name, flags : omissions
   suite = name == 'smallest' ? 'smallest' : 'each_module'
   one_file = declare_dependency(
@@ -21,12 +23,19 @@ foreach name, flags : omissions
     link_with: static_library(
       name,
       amalgamation,
-      c_args: [flags, name == 'smallest' ? ['-Os', '-DNDEBUG'] : '-O0', '-g0', '-Wno-shadow'], # one file's names are in the scope of the next
+      c_args: [flags, optimization.get(name, '-O0'), '-g0'],
       dependencies: [hiredis_dep, threads_dep],
       override_options: 'warning_level=2',
       build_by_default: false,
     ),
   )
+  if name in optimization
+    program = executable('test_@0@_stack'.format(name), stack_test, dependencies: [one_file, tls_dep, test_support_dep], build_by_default: false)
+    test('stack_' + name, program, suite: suite, timeout: 600)
+  endif
+  if name == 'none'
+    continue
+  endif
   test(
     'modules_' + name,
     executable(
