@@ -35,11 +35,14 @@ extern "C" {
 #define RL_VERSION_PATCH 0
 #endif
 
-#if defined(__GNUC__)
+#if !defined(RL_API) && defined(__GNUC__)
 #define RL_API __attribute__((visibility("default")))
+#elif !defined(RL_API)
+#define RL_API
+#endif
+#if defined(__GNUC__)
 #define RL_CHECK __attribute__((warn_unused_result))
 #else
-#define RL_API
 #define RL_CHECK
 #endif
 

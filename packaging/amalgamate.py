@@ -4,8 +4,9 @@
 
 usage: amalgamate.py DIRECTORY
 
-Each private header is included once, and the functions that it declares become static. A private name that several
-C files define gets its file's name as a prefix, so no source has to be written with this script in mind.
+Each private header is included once, and the functions that it declares become static; its tables become hidden.
+A private name that several C files define gets its file's name as a prefix, so no source has to be written
+with this script in mind.
 """
 
 from __future__ import annotations
@@ -37,8 +38,16 @@ PROLOGUE = """\
  *
  * -DRL_WITH_TLS=1 adds rediss:// (link -lssl -lcrypto), and -DRL_WITH_EVENT=1 redlatch_event.h (link -levent_core).
  * -DRL_WITH_SENTINEL=0 leaves a module out, as do RL_WITH_CLUSTER, RL_WITH_SHARED, RL_WITH_MULTI and RL_WITH_OWNERS.
+ * Link a module that its host may unload with -Wl,-z,nodelete: a name lookup can outlive its client.
+ * Calls within a module reach its own copy of this file. -DRL_API= with -fvisibility=hidden also keeps the names from being exported.
  *
 {licence} */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
+#pragma GCC diagnostic ignored "-Wdeclaration-after-statement"
+#if !defined(RL_API) && defined(__ELF__)
+#define RL_API __attribute__((visibility("protected")))
+#endif
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
 #endif
@@ -155,7 +164,8 @@ def amalgamation() -> str:
             part = "".join(re.findall(r'^#include "\w+/.*\n', part, re.MULTILINE)) + f"#if {CONDITIONAL[path]}\n{part}#endif\n"
         parts.append(with_headers(part, seen))
     parts.append(with_headers(script_table(), seen))
-    whole = "\n".join(parts).replace("#include <hiredis.h>", HIREDIS)
+    whole = "\n".join([*parts, "#pragma GCC diagnostic pop\n"]).replace("#include <hiredis.h>", HIREDIS)
+    whole = re.sub(r"\bextern const\b", 'extern __attribute__((visibility("hidden"))) const', whole)
     return whole.replace("\nstatic inline ", "\nRLI_INTERNAL inline ")  # Outside a header, clang warns of an unused one.
 
 

@@ -68,8 +68,14 @@ static void put_back(const struct errors *theirs)
 {
     if (ERR_peek_error())
         ERR_clear_error();
-    for (int i = 0; i < theirs->count; i++)
+    for (int i = 0; i < theirs->count; i++) {
+#if OPENSSL_VERSION_NUMBER >= 0x30000000L
+        ERR_new();
+        ERR_set_error(ERR_GET_LIB(theirs->codes[i]), ERR_GET_REASON(theirs->codes[i]), NULL);
+#else
         ERR_put_error(ERR_GET_LIB(theirs->codes[i]), 0, ERR_GET_REASON(theirs->codes[i]), "", 0);
+#endif
+    }
 }
 
 static bool is_alert(unsigned long error)

@@ -9,7 +9,9 @@ root=$(realpath "$(dirname "$0")/../../..")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-strict=(-Wall -Wextra -Werror -Wredundant-decls) # The last finds a variable that two sources define.
+# -Wredundant-decls finds a variable that two sources define. Hosts such as PostgreSQL add `style`, which the file switches off.
+strict=(-Wall -Wextra -Werror -Wredundant-decls)
+style=(-Wshadow -Wdeclaration-after-statement)
 without_modules=(-DRL_WITH_{SENTINEL,CLUSTER,SHARED,MULTI,OWNERS}'=0')
 read -ra other_hiredis <<<"${CPPFLAGS:-} ${LDFLAGS:-}"
 
@@ -21,10 +23,18 @@ fail() {
 tar -xf "$("$root/packaging/archive.sh" .)" --strip-components 1
 cp -r examples/vendored project
 cp -r amalgamation project/redlatch
-make -C project CFLAGS="-O0 ${strict[*]}"
+make -C project CFLAGS="-O0 -fPIC ${strict[*]}"
 "$root/tests/system/takes_a_lock.sh" project/app
 ! nm -g --defined-only project/redlatch.o | grep -vE ' rli?_\w+$' || fail 'a global name is outside rl_ and rli_'
 echo 'ok: a Makefile project vendors the file of the archive'
+
+# The dynamic linker can replace only what a module refers to by a relocation.
+cc -shared "${other_hiredis[@]}" -Iamalgamation -fPIC project/app.c project/redlatch.o -lhiredis -pthread -o module.so
+readelf -rW module.so >relocations
+grep -q ' redisReader' relocations || fail 'the check for relocations finds none'
+! grep -E ' rli?_\w+' relocations || fail "another module's copy of the file could replace these"
+nm -D --defined-only module.so | grep ' rl_acquire$' >symbols || fail 'a module no longer exports the public names'
+echo 'ok: calls within a module reach its own copy'
 
 # size_of LIMIT_KB FLAG...: builds the README's program, and checks its code and read-only data.
 size_of() {
@@ -57,9 +67,9 @@ for build in "${builds[@]}"; do
     echo "ok: $build, with TLS and libevent"
 done
 for compiler in gcc clang; do
-    for flags in "-DNDEBUG ${without_modules[*]}" '-DRL_WITH_TLS=1 -DRL_WITH_EVENT=1'; do
+    for flags in "-DNDEBUG ${without_modules[*]}" '-DRL_WITH_TLS=1 -DRL_WITH_EVENT=1 -DOPENSSL_NO_DEPRECATED'; do
         # shellcheck disable=SC2086 # several flags
-        $compiler -fsyntax-only "${strict[@]}" ${CPPFLAGS:-} $flags amalgamation/redlatch.c
+        $compiler -fsyntax-only "${strict[@]}" "${style[@]}" ${CPPFLAGS:-} $flags amalgamation/redlatch.c
     done
 done
 echo 'ok: gcc and clang with their default standard, and without -I'
