@@ -12,6 +12,8 @@
  * the inherited ones alone; their memory is not freed.
  * Signals: the library installs no handler, raises no signal (also no SIGPIPE), and continues after EINTR. No call is a cancellation
  * point.
+ * Callbacks: each must return. A longjmp or an exception out of one is fatal: the client then points into a stack frame that is gone.
+ * Stack: in an optimized build no call takes more than 32 KiB, not counting callbacks and OpenSSL.
  *
  * This header includes its other parts: redlatch_config.h (config files, new credentials), redlatch_fault.h (why arguments were refused),
  * redlatch_report.h (reports, rl_client_check and its findings) and redlatch_inspect.h (who holds which lock).
@@ -54,8 +56,8 @@ enum rl_status {
     RL_LOST = 2,           /* the lease is over: stop working on what it protects */
     RL_CANCELED = 3,       /* rl_client_stop, rl_cancel_set or rl_op_cancel was called, or the rl_async was freed */
     RL_E_INVALID = -1,     /* a wrong argument: fix the call (rl_find_fault says what is wrong) */
-    RL_E_NO_MEMORY = -2,   /* out of memory, or neither getrandom(2) nor /dev/urandom gives random bytes (rl_client_new: or
-                              out of descriptors; other calls report those as RL_E_NO_QUORUM) */
+    RL_E_NO_MEMORY = -2,   /* out of memory, no thread for renewal or events, or neither getrandom(2) nor /dev/urandom
+                              gives random bytes (rl_client_new: or out of descriptors; other calls report those as RL_E_NO_QUORUM) */
     RL_E_NO_QUORUM = -3,   /* too few servers agreed: they failed, refused or did not answer. See the report */
     RL_E_TOO_SLOW = -4,    /* the servers agreed, but too late for this lease: use a longer ttl, or nearer servers */
     RL_E_AUTH = -5,        /* the servers refused our credentials or commands: fix the URL or the ACL */
@@ -242,7 +244,8 @@ typedef struct rl_event {
     int64_t remaining_ms; /* as rl_lock_remaining_ms at this moment */
     int32_t kind;         /* enum rl_event_kind */
     int32_t reason;       /* enum rl_lost_reason: of the loss; in jeopardy, of the loss that threatens */
-    /* Of RL_EVENT_WAITING. Since 0.2. */
+    /* Of RL_EVENT_WAITING. Since 0.2. Until the first attempt has ended, which only event_interval_ms shows, status is RL_E_NO_QUORUM, and
+     * the report has RL_NODE_PENDING for each server whose answer is awaited. */
     const rl_report *report; /* what the servers said last, and who holds the lock; until the callback returns */
     int64_t waited_ms;       /* since the call began */
     int32_t status;          /* what the last attempt came to: RL_BUSY, RL_E_NO_QUORUM ... */
@@ -306,6 +309,11 @@ typedef struct rl_request {
      * copied if the request may wait for over a second, and costs two script calls in each pass of the search. Since 0.4. */
     uint32_t enclosing_count;
     const rl_enclosing *enclosing;
+    /* With on_event: a blocking call also reports RL_EVENT_WAITING whenever this long has passed since it began or since the last event
+     * returned, even while the servers are silent. So a host can end the wait without a signal handler of its own, by rl_cancel_set in the
+     * callback. It sends nothing, and the request keeps its place in the queue. 0 (default) = no such events; otherwise 10 ..
+     * RL_MAX_TTL_MS. The async API ignores it. Since 0.6. */
+    int64_t event_interval_ms;
 } rl_request;
 
 /* Writes the defaults into exactly `size` bytes at the pointer (a size of 0, or a NULL pointer, writes nothing). Call the macros:
@@ -425,7 +433,8 @@ RL_API RL_CHECK int rl_acquire_renewed(rl_client *client, const char *name, int6
  *   RL_E_AUTH         all failing nodes refused our credentials or commands; returned without waiting.
  *   RL_E_INVALID      NULL, an empty, too long or reserved name, ttl out of range or not longer than drift and min_validity,
  *                     wait_ms < -1, a label with other than printable ASCII; renew with a ttl into which three tries do not fit (under 13 ms with
- *                     the default options), max_hold_ms below ttl_ms, either limit without renew, a cancel of another client.
+ *                     the default options), max_hold_ms below ttl_ms, either limit without renew, event_interval_ms out of range or without on_event,
+ *                     a cancel of another client.
  *   RL_E_UNSUPPORTED  two of the URLs lead to one server, which the report names twice: correct them. Or a request of a newer header
  *                     with a field this library does not know.
  *   RL_E_NO_MEMORY    RL_E_FORKED
@@ -593,8 +602,8 @@ RL_API int rl_lock_permit(const rl_lock *lock);
  * rl_release and rl_lock_free wait until it has returned, and it is not called after them: do not hold a mutex there that it needs.
  *
  * While a blocking call waits for the lock, it calls on_event on its own thread (RL_EVENT_WAITING): at once when an attempt has failed for
- * another reason than the one before; then each time it has looked again, after check_ms or sooner, but at most once a second. There every call
- * is allowed but rl_client_free. Keep it short: the lease may have begun meanwhile. */
+ * another reason than the one before; then each time it has looked again, after check_ms or sooner, but at most once a second; and as
+ * event_interval_ms says. There every call is allowed but rl_client_free. Keep it short: the lease may have begun meanwhile. */
 
 /* Tells the library that the worker does not hang, for a lock with touch_within_ms. An atomic write and a clock reading, no I/O.
  * A late call still counts if the lease has not ended.

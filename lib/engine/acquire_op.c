@@ -412,7 +412,11 @@ const struct rli_result *rli_acquire_op_results(const struct rli_op *op, int sta
     bool may_have_lined_up = op->type == RLI_OP_ACQUIRE && status == RL_BUSY && op->machine.acquire.wait;
     const struct rli_op *first = may_have_lined_up && !names_holder(op) ? rli_queue_first_in_line(op) : NULL;
 
-    return first && first->conclusive && names_holder(first) ? first->results : op->results;
+    if (first && first->conclusive && names_holder(first))
+        return first->results;
+    bool is_asking_again = !op->finished && op->has_former && !op->conclusive;
+
+    return is_asking_again ? op->results + op->engine->env->terms.nodes : op->results;
 }
 
 bool rli_acquire_op_is_voting(const struct rli_op *op)

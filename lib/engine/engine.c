@@ -22,6 +22,17 @@ RLI_HOT rli_instant rli_engine_deadline(const struct rli_engine *engine)
     return deadline;
 }
 
+static void on_timer(struct rli_op *op, rli_instant now)
+{
+    if (op->deadline <= now) {
+        rli_op_expire(op, now);
+        return;
+    }
+    op->news.remind_at = 0; /* until the caller's callback has returned */
+    rli_op_set_deadline(op, op->deadline);
+    op->news.tell(op);
+}
+
 void rli_engine_tick(struct rli_engine *engine, rli_instant now)
 {
     struct rli_timer *first;
@@ -32,7 +43,7 @@ void rli_engine_tick(struct rli_engine *engine, rli_instant now)
         rli_debts_tick(&engine->debts[i], now);
     }
     while ((first = rli_heap_expired(&engine->timers, now)))
-        rli_op_expire((struct rli_op *)first, now);
+        on_timer((struct rli_op *)first, now);
     rli_keep_tick(&engine->keep, now);
     if (rli_keep_needs_connections(&engine->keep))
         rli_keep_reconnect(&engine->keep, now);

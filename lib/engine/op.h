@@ -64,7 +64,8 @@ struct rli_op {
     bool sent_off;   /* callback front: a turn of the loop has sent what it began with */
     rli_span grace;  /* ... and so much later than it was begun: it has that much more time */
     rli_instant begun;
-    uint32_t attempts; /* acquire: how often it has asked for its lock */
+    rli_instant deadline; /* when its machine is due. Its timer may ring earlier, for `news` */
+    uint32_t attempts;    /* acquire: how often it has asked for its lock */
     int status;
     void (*done)(struct rli_op *op);      /* called once, at the end; may not free it */
     void (*attempted)(struct rli_op *op); /* acquire: called when an attempt begins; may be NULL */
@@ -75,6 +76,7 @@ struct rli_op {
         const rl_request *request;       /* whose on_event is to be called */
         int status;                      /* what the last attempt that was told of came to */
         rli_instant again_at;            /* when the same is to be told again */
+        rli_instant remind_at;           /* when to tell even if nothing has happened; 0 = never */
     } news;
     struct { /* the callback front's */
         struct rli_op *next_done;

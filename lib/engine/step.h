@@ -25,4 +25,7 @@ RLI_COLD void rli_op_note_fencing(struct rli_op *op, uint32_t node, const struct
  * to be sent about it will not be. */
 RLI_COLD void rli_op_owe_release(struct rli_engine *engine, rl_lock *lock, rli_instant now);
 
+/* Sets the timer of a running operation to that deadline, or to news.remind_at if that is earlier. */
+void rli_op_set_deadline(struct rli_op *op, rli_instant deadline);
+
 #endif

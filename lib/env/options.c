@@ -295,6 +295,9 @@ int rli_request_fault(const rl_request *request, const struct rli_terms *terms, 
         return RL_FAULT_GROUP;
     if ((request->keep_waiting | request->enclosing_count) && !enclosing_is_fine(request, with_prefix))
         return RL_FAULT_ENCLOSING;
+    if (request->event_interval_ms &&
+        (!request->on_event || request->event_interval_ms < 10 || request->event_interval_ms > RL_MAX_TTL_MS))
+        return RL_FAULT_EVENT_INTERVAL;
     if (!delay_is_fine(request, terms))
         return RL_FAULT_LOCK_DELAY;
     if (terms->longest && rli_from_ms(request->ttl_ms) + rli_request_delay(request, terms) > terms->longest)

@@ -194,6 +194,168 @@ static void failures_are_told_while_waiting(void **state)
     rl_client_free(client);
 }
 
+/* ---- At an interval ---------------------------------------------------------------------------------------------------------------- */
+
+enum { INTERVAL = 20 };
+
+struct interval {
+    rl_client *client;
+    rl_cancel *cancel;
+    atomic_int events;
+    atomic_bool stop; /* the host's flag */
+    bool is_off;
+    int slow_ms, first_status, first_outcome, result;
+    pthread_t thread;
+};
+
+static void on_interval(rl_lock *lock, const rl_event *event, void *event_data)
+{
+    struct interval *interval = event_data;
+
+    if (lock)
+        return;
+    if (interval->events == 0) {
+        interval->first_status = event->status;
+        interval->first_outcome = said(event->report, 0).outcome;
+    }
+    ts_sleep_ms(interval->slow_ms);
+    interval->events++;
+    if (interval->stop)
+        rl_cancel_set(interval->cancel);
+}
+
+static void *wait_at_interval(void *arg)
+{
+    struct interval *interval = arg;
+    rl_request request = {.size = sizeof request, .name = "job", .name_len = 3, .ttl_ms = LONG, .wait_ms = LONG};
+    rl_lock *lock;
+
+    request.on_event = on_interval;
+    request.event_data = interval;
+    request.event_interval_ms = interval->is_off ? 0 : INTERVAL;
+    request.cancel = interval->cancel;
+    interval->result = rl_acquire_with(interval->client, &request, NULL, &lock);
+    rl_lock_free(lock);
+    return NULL;
+}
+
+static void start_waiting(struct interval *interval, rl_client *client)
+{
+    interval->client = client;
+    ts_equal(rl_cancel_new(client, &interval->cancel), RL_OK);
+    ts_equal(pthread_create(&interval->thread, NULL, wait_at_interval, interval), 0);
+}
+
+static int end_waiting(struct interval *interval)
+{
+    ts_equal(pthread_join(interval->thread, NULL), 0);
+    rl_cancel_free(interval->cancel);
+    return interval->result;
+}
+
+static void await_events(struct interval *interval, int more)
+{
+    int wanted = interval->events + more;
+
+    for (int64_t end = ts_mono_ms() + SOON; interval->events < wanted; ts_sleep_ms(1))
+        ts_check(!ts_is_past(end), "%d events of %d", (int)interval->events, wanted);
+}
+
+static void stop_by_flag(struct interval *interval)
+{
+    int64_t set_at = ts_mono_ms();
+
+    interval->stop = true;
+    ts_equal(end_waiting(interval), RL_CANCELED);
+    print_message("the flag ended the wait after %d ms\n", (int)(ts_mono_ms() - set_at));
+    ts_took(ts_mono_ms() - set_at, 0, 100 + 2 * interval->slow_ms + ts_held_up_ms());
+}
+
+/* The callback may take longer than the interval. */
+static void a_flag_ends_a_wait_for_a_silent_server(void **state)
+{
+    (void)state;
+    for (int slow_ms = 0; slow_ms <= 2 * INTERVAL; slow_ms += 2 * INTERVAL) {
+        struct interval interval = {.slow_ms = slow_ms};
+        rl_client *client = hasty(ts_server_url(P1), LONG);
+
+        warm_up(client);
+        ts_server_pause(P1);
+        start_waiting(&interval, client);
+        await_events(&interval, 3);
+        stop_by_flag(&interval);
+        ts_equal(interval.first_status, RL_E_NO_QUORUM);
+        ts_equal(interval.first_outcome, RL_NODE_PENDING);
+        ts_server_resume(P1);
+        rl_client_free(client);
+        check_gone("rl:job");
+    }
+}
+
+/* The first thread does the I/O, and has no interval. The second only sleeps. */
+static void a_flag_ends_a_wait_while_another_thread_drives(void **state)
+{
+    struct interval interval = {0}, other = {.is_off = true};
+    rl_client *client = patient(p.urls);
+    rl_lock *holder = taken_everywhere(client, "job", 3);
+
+    (void)state;
+    start_waiting(&other, client);
+    await_events(&other, 1);
+    start_waiting(&interval, client);
+    await_events(&interval, 5);
+    stop_by_flag(&interval);
+    ts_equal(rl_release(holder), RL_OK);
+    ts_equal(end_waiting(&other), RL_OK);
+    rl_client_free(client);
+}
+
+static void await_places(int64_t count)
+{
+    for (int64_t end = ts_mono_ms() + SOON; ts_command_int(P1, "ZCARD {rl:job}:queue") < count; ts_sleep_ms(1))
+        ts_check(!ts_is_past(end), "waiter %d has not queued", (int)count);
+}
+
+static void the_interval_costs_no_request_and_no_place(void **state)
+{
+    struct interval first = {0}, second = {0};
+    rl_options options = options_with(SOON, 300);
+
+    (void)state;
+    options.check_ms = 600000; /* The first waiter looks by itself after a twentieth of this. */
+    rl_client *clients[] = {client_with(ts_server_url(P1), &options), client_with(ts_server_url(P1), &options)};
+    rl_lock *holder = taken(clients[0], "job", 4 * (int64_t)LONG);
+
+    start_waiting(&first, clients[0]);
+    await_places(1);
+    start_waiting(&second, clients[1]);
+    await_places(2);
+    int64_t scripts = ts_calls(P1, "evalsha");
+
+    await_events(&first, 15);
+    ts_equal(ts_calls(P1, "evalsha"), scripts);
+    ts_equal(rl_release(holder), RL_OK);
+    ts_equal(end_waiting(&first), RL_OK);
+    stop_by_flag(&second);
+    rl_client_free(clients[0]);
+    rl_client_free(clients[1]);
+}
+
+static void a_wrong_interval_is_refused(void **state)
+{
+    static const int64_t wrong[] = {-1, 9, RL_MAX_TTL_MS + 1};
+    rl_request request = {.size = sizeof request, .name = "job", .name_len = 3, .ttl_ms = LONG, .event_interval_ms = 10};
+
+    (void)state;
+    ts_equal(rl_find_fault(p.urls, NULL, &request, NULL), RL_FAULT_EVENT_INTERVAL);
+    request.on_event = on_interval;
+    ts_equal(rl_find_fault(p.urls, NULL, &request, NULL), RL_FAULT_NONE);
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
+        request.event_interval_ms = wrong[i];
+        ts_equal(rl_find_fault(p.urls, NULL, &request, NULL), RL_FAULT_EVENT_INTERVAL);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -203,6 +365,10 @@ int main(void)
         REAL_TEST(others_work_meanwhile),
         REAL_TEST(waiting_is_told_with_the_holder),
         REAL_TEST(failures_are_told_while_waiting),
+        REAL_TEST(a_flag_ends_a_wait_for_a_silent_server),
+        REAL_TEST(a_flag_ends_a_wait_while_another_thread_drives),
+        REAL_TEST(the_interval_costs_no_request_and_no_place),
+        REAL_TEST(a_wrong_interval_is_refused),
     };
     return REAL_RUN("events", tests);
 }
