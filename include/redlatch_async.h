@@ -76,7 +76,17 @@ RL_API RL_CHECK int rl_async_reload_tls(rl_async *async, const rl_tls *tls);
 /* Frees a client. Running operations end with RL_CANCELED, a release among them; their callbacks are called before this returns or, when it
  * is called from a callback, after that one has returned. What they may have set is undone by one write per node, without waiting.
  * Then the connections are closed. Locks still held stay until their leases end. Handles may outlive it: operations on them
- * are then RL_E_CLOSED, rl_lock_free remains. NULL is fine. Since 0.1. */
+ * are then RL_E_CLOSED, rl_lock_free remains. NULL is fine. Since 0.1.
+ *
+ * It never blocks, so it cannot deliver a release that needs a new connection. In an exit hook, where the host's loop has ended, run
+ * the client yourself first. This takes at most node_timeout_ms; `released` is an rl_done_cb that decrements the counter:
+ *     int pending = 0;
+ *     pending += rl_async_release(lock, released, &pending) == RL_OK;      (for each lock)
+ *     struct pollfd ready = {rl_async_fd(async), POLLIN, 0};
+ *     while (pending && (poll(&ready, 1, -1), rl_async_process(async) == RL_OK))
+ *         ;
+ *     rl_async_free(async);
+ * Other callbacks run meanwhile, so cancel the acquisitions first. With libevent, call event_base_loop(base, EVLOOP_ONCE) in that loop. */
 RL_API void rl_async_free(rl_async *async);
 
 /* Takes a lock: the algorithm, request, results and time limits of rl_acquire_with, without blocking. request and what it points

@@ -29,7 +29,7 @@ int rli_run(rl_client *client, struct rli_op *op, rl_report *report, bool look_a
 /* Runs an operation and frees it. NULL: out of memory. */
 int rli_run_once(rl_client *client, struct rli_op *op, rl_report *report);
 
-/* The thread that sees to renewals, made at the first call. False: there is none to be had. */
+/* The thread that sees to renewals, made at the first call. False: there is none to be had, which is noted as the cause. */
 RLI_COLD bool rli_start_keeper(rl_client *client);
 
 #endif

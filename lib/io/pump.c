@@ -108,7 +108,7 @@ static void start_dial(struct rli_node *node, struct rli_link *link, rli_instant
 
     link->dial = rli_dial_start(env->connector, env->waker, &to, env->terms.path_timeout);
     if (!link->dial)
-        rli_node_dial_failed(node, EAGAIN, "no thread for the connect callback", now);
+        rli_node_dial_failed(node, EAGAIN, "no thread for the connect callback" RLI_THREAD_LIMITS, now);
 }
 
 /* Connects through the application's callback. A call serves only the attempt that started it; a later attempt waits for that
@@ -184,7 +184,7 @@ static void start_lookup(struct rli_node *node, struct rli_link *link, rli_insta
     link->lookup = rli_lookup_start(node->env->waker, rli_node_host(node), rli_node_port(node));
     link->asked = now;
     if (!link->lookup)
-        rli_node_failed(node, EAGAIN, now);
+        rli_node_dial_failed(node, EAGAIN, "no thread could be started to look up the name" RLI_THREAD_LIMITS, now);
 }
 
 /* One look-up at a time: one that hangs is waited for, however many attempts that costs, and its answer then too old. */

@@ -91,6 +91,7 @@ RLI_COLD void rli_alarm_free(int alarm);
 
 /* A thread that receives none of the host's signals; to be joined. False: none to be had. */
 bool rli_thread_start(void *(*run)(void *), void *arg, pthread_t *ret);
+#define RLI_THREAD_LIMITS " (check ulimit -u, and the pids limit of the service or container)"
 
 /* A name being looked up on a thread of its own, since getaddrinfo() cannot be interrupted and may take seconds. */
 enum { RLI_MAX_ADDRESSES = 8 };

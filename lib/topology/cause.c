@@ -92,7 +92,7 @@ static bool may_expect_tls(const struct rli_failure *failure, const struct rli_n
 
 static int hint_of_connecting(const struct rli_failure *failure, const struct rli_node *node)
 {
-    if (failure->sys_errno == ENOMEM || (node->env->connector && failure->words_len))
+    if (failure->sys_errno == ENOMEM || begins(failure, "no thread") || (node->env->connector && failure->words_len))
         return RL_HINT_NONE;
     if (failure->step == RLI_STEP_RESOLVE && failure->sys_errno == ETIMEDOUT)
         return RL_HINT_SLOW_RESOLVER;

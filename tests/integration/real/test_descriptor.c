@@ -333,6 +333,56 @@ static void on_libuv(void **state)
 }
 #endif
 
+static void released(int status, const rl_report *report, void *pending)
+{
+    (void)status, (void)report;
+    --*(int *)pending;
+}
+
+/* The recipe of rl_async_free; without `runs`, the same without its loop. */
+static void exit_hook(rl_async *async, rl_lock *lock, bool runs)
+{
+    int pending = 0;
+
+    pending += rl_async_release(lock, released, &pending) == RL_OK;
+    struct pollfd ready = {rl_async_fd(async), POLLIN, 0};
+
+    while (runs && pending && (poll(&ready, 1, -1), rl_async_process(async) == RL_OK))
+        ;
+    rl_async_free(async);
+}
+
+static void an_exit_hook_releases_after_the_connection_was_closed(void **state)
+{
+    (void)state;
+    for (int runs = 1; runs >= 0; runs--) {
+        struct job job = open_job(ts_server_url(P1), SOON);
+
+        start(&job, "job", 0);
+        run(&job);
+        ts_equal(job.status, RL_OK);
+        ts_ok(P1, "CLIENT KILL TYPE normal");
+        ts_check(is_readable(&job, LONG), "the end of the connection is not noticed");
+        exit_hook(job.async, job.lock, runs);
+        ts_equal(ts_exists(P1, "rl:job"), !runs);
+    }
+}
+
+static void an_exit_hook_gives_up_on_a_silent_server(void **state)
+{
+    struct job job = open_job(ts_server_url(P1), modest_timeout());
+
+    (void)state;
+    start(&job, "job", LONG);
+    run(&job);
+    ts_equal(job.status, RL_OK);
+    ts_server_pause(P1);
+    int64_t began = ts_mono_ms();
+
+    exit_hook(job.async, job.lock, true);
+    ts_took(ts_mono_ms() - began, modest_timeout() - 10, modest_timeout() + slack());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -344,6 +394,8 @@ int main(void)
         REAL_TEST(what_a_busy_loop_has_not_sent_is_not_late),
         REAL_TEST(a_callback_may_free_but_not_process),
         REAL_TEST(one_call_runs_one_turn),
+        REAL_TEST(an_exit_hook_releases_after_the_connection_was_closed),
+        REAL_TEST(an_exit_hook_gives_up_on_a_silent_server),
         REAL_TEST(a_child_leaves_the_set_alone),
         REAL_TEST(a_socket_that_a_child_shares_leaves_the_set),
 #ifdef TS_UV

@@ -443,12 +443,45 @@ static void every_export_with_a_status_says_why(void **state)
     check_exports(RLT_LIB "/redlatch_event.map");
 }
 
+/* No thread can have a stack of this size. */
+static void a_missing_thread_is_named(void **state)
+{
+    pthread_attr_t usual, impossible;
+    rl_client *by_address = patient(ts_server_url(P1)), *by_name;
+    rl_lock *lock;
+    char url[64], texts[2][1024];
+
+    (void)state;
+    snprintf(url, sizeof url, "redis://localhost:%d", ts_server_port(P1));
+    by_name = patient(url);
+    ts_equal(pthread_getattr_default_np(&usual), 0);
+    ts_equal(pthread_attr_init(&impossible), 0);
+    ts_equal(pthread_attr_setstacksize(&impossible, SIZE_MAX / 4 * 3), 0);
+    ts_equal(pthread_setattr_default_np(&impossible), 0);
+    int renewed = rl_acquire_renewed(by_address, "job", LONG, 0, &lock);
+
+    snprintf(texts[0], sizeof texts[0], "%s", rl_last_error());
+    int looked_up = rl_acquire(by_name, "job", LONG, 0, &lock);
+
+    snprintf(texts[1], sizeof texts[1], "%s", rl_last_error());
+    ts_equal(pthread_setattr_default_np(&usual), 0);
+    pthread_attr_destroy(&usual);
+    pthread_attr_destroy(&impossible);
+    ts_equal(renewed, RL_E_NO_MEMORY);
+    ts_equal(looked_up, RL_E_NO_QUORUM);
+    for (int i = 0; i < 2; i++)
+        ts_check(strstr(texts[i], "no thread could be started") && !strstr(texts[i], rl_strhint(RL_HINT_HOST_NAME)), "%s",
+                 texts[i]);
+    rl_client_free(by_address);
+    rl_client_free(by_name);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(every_export_with_a_status_says_why),       REAL_TEST(callbacks_say_why_a_lock_is_busy_or_lost),
         REAL_TEST(callbacks_say_why_the_servers_failed),      REAL_TEST(a_waiting_event_says_why),
-        REAL_TEST(each_handle_is_told_why_its_lock_was_lost),
+        REAL_TEST(each_handle_is_told_why_its_lock_was_lost), REAL_TEST(a_missing_thread_is_named),
     };
     return REAL_RUN("last_error", tests);
 }
