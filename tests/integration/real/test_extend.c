@@ -589,7 +589,7 @@ struct late {
     ts_proxy *proxy;
     rl_client *client;
     rl_lock *lock;
-    int64_t began;
+    int64_t began, returned; /* The extension was sent between these. */
 };
 
 /* It waits briefly for an answer, and reads one that comes late however busy the machine is. */
@@ -612,6 +612,7 @@ static struct late late_extension(int64_t ttl_ms, int64_t reply_after_ms)
     l.began = ts_now_ms();
     rl_report *report = new_report();
     ts_equal(rl_extend(l.lock, LONG, report), RL_E_NO_QUORUM);
+    l.returned = ts_now_ms();
     check_said(report, 0, RL_NODE_NO_ANSWER, NULL);
     check_end(l.lock, end);
     rl_report_free(report);
@@ -648,7 +649,7 @@ static void late_yes(void **state)
     check_said(report, 0, RL_NODE_LATE, NULL);
     rl_report_free(report);
     ts_check(ts_eventually(SOON, was_extended, &l), "the late answer was not counted");
-    ts_between(end_of(l.lock), l.began + LONG - LONG / 100 - 2 - 2, l.began + 3 * brief() + slack() + LONG);
+    ts_between(end_of(l.lock), l.began + LONG - LONG / 100 - 2 - 2, l.returned + LONG - LONG / 100);
     check_claim(l.lock, &P1, 1);
     ts_equal(rl_release(l.lock), RL_OK);
     late_end(&l);

@@ -262,7 +262,7 @@ static void release_with_all_down(void (*put_down)(ts_server *), int64_t least_m
     int64_t start = ts_mono_ms(), left = rl_lock_remaining_ms(lock);
     ts_equal(rl_release_with(lock, 0, report), RL_E_NO_QUORUM);
     ts_took(ts_mono_ms() - start, least_ms, 200 + slack());
-    ts_between(rl_report_free_in_ms(report), left - 200 - slack(), longest(LONG));
+    ts_between(rl_report_free_in_ms(report), left - (ts_mono_ms() - start) - 2, longest(LONG));
     rl_client_free(client);
     rl_report_free(report);
 }

@@ -276,6 +276,40 @@ static void peers_from_the_file_give_no_vote(bool cluster)
     rl_client_free(client);
 }
 
+static bool has_refused_a_command(rl_client *client, ts_server *sentinel)
+{
+    return rl_client_check(client, NULL) == RL_OK && ts_reply(sentinel, "ACL LOG")->elements > 0;
+}
+
+static bool lacks_a_vote(rl_client *client)
+{
+    rl_report *report = new_report();
+    ts_check(refused(client, "x", LONG, 0, report) != RL_OK, "the lock was granted");
+    bool lacks = strstr(said(report, 0).text, "1 cannot vote") != NULL;
+    rl_report_free(report);
+    return lacks;
+}
+
+/* A Sentinel that withholds INFO is taken at its word. Its successor at the same address answers INFO, and is not. */
+static void a_successor_is_verified_anew(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.routed = true, .discovered = true});
+    ts_server *stale = ts_sentinel_at(d, 0), *again = ts_sentinel_at(d, 1);
+    if (!has_users(d)) {
+        return;
+    }
+    vouch_for(d->url, NULL);
+    ts_ok(again, "ACL SETUSER default -info");
+    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    WAIT_UNTIL(has_refused_a_command(client, again));
+    ts_cut(d, ts_host(d, ts_sentinel_at(d, 2)), ~ts_host(d, ts_sentinel_at(d, 2)));
+    cycle(client, "x", LONG);
+    ts_recreate_sentinel(d, 1, first_primary(d), "");
+    WAIT_UNTIL(ts_has_heard(d, again, stale));
+    WAIT_UNTIL(lacks_a_vote(client));
+    rl_client_free(client);
+}
+
 /* The Sentinel drops its epoch on a connection that has already shown it to have heard from all others. */
 static void monitoring_anew_takes_the_vote(bool cluster)
 {
@@ -423,6 +457,7 @@ const struct topology_case sentinel_cases[] = {
     CASE(all_are_replaced_under_a_renewed_lock, SENTINEL),
     CASE(a_replacement_does_not_revive_the_old_primary, SENTINEL),
     CASE(peers_from_the_file_give_no_vote, SENTINEL),
+    CASE(a_successor_is_verified_anew, SENTINEL),
     CASE(monitoring_anew_takes_the_vote, SENTINEL),
     CASE(a_user_without_info_locks_and_is_warned, SENTINEL | QUICK),
     CASE(writable_replicas_are_found, SENTINEL | QUICK),

@@ -1278,6 +1278,39 @@ static void check_leaves_no_key_behind(void **state)
     end();
 }
 
+/* As the blocking API releases: the caller waits for repetitions. */
+static struct rli_op *start_patient_release(rl_lock *lock)
+{
+    struct rli_op *op = rli_op_new_release(&net.client->engine, lock, false);
+
+    op->machine.release.retries = true;
+    start(op);
+    rli_client_take_handle(net.client, lock);
+    return op;
+}
+
+/* S6.7: two threads wait for their repeated releases, of which only one deletes a key. */
+static void a_repeated_release_answers_its_own_caller(void **state)
+{
+    static const char *const names[] = {"a", "b"};
+
+    (void)state;
+    for (int lost = 0; lost < 2; lost++) {
+        begin_warm(1);
+        rl_lock *locks[] = {hold(names[0], 60000), hold(names[1], 60000)};
+        hold_by_other(s0, names[lost], 60000 * MS);
+        s0->says = "-READONLY You can't write against a read only replica.\r\n";
+        struct rli_op *ops[] = {start_patient_release(locks[0]), start_patient_release(locks[1])};
+        settle();
+        assert_false(is_over(ops[0]) || is_over(ops[1]));
+        s0->says = NULL;
+        pass(1000 * MS);
+        assert_int_equal(take(ops[lost], NULL), RL_E_NO_QUORUM);
+        assert_int_equal(take(ops[!lost], NULL), RL_OK);
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1324,6 +1357,7 @@ int main(void)
         cmocka_unit_test(an_extension_waits_for_a_node_that_rejoins),
         cmocka_unit_test(back_off_is_skipped_when_needed),
         cmocka_unit_test(cancel_in_every_state),
+        cmocka_unit_test(a_repeated_release_answers_its_own_caller),
         cmocka_unit_test(nothing_piles_up),
         cmocka_unit_test(a_long_wait_takes_no_memory),
         cmocka_unit_test(check_learns_who_is_who),
