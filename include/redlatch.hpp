@@ -11,7 +11,14 @@
  * The rules, units and results are those of redlatch.h, but true means RL_OK; names, keys and values are string_views of any bytes. The
  * functions of a null Client or Lock answer RL_E_INVALID, and a call takes a null Report for none. Only value() and Mutex's lock() and
  * lock_shared() throw, and std::bad_alloc comes from where a string is copied (Client::open, import, leader, Report::text, Mutex's
- * constructor); with -fno-exceptions there is no value(). Since 0.2. */
+ * constructor); with -fno-exceptions there is no value().
+ *
+ * An exception or a longjmp out of a callback is fatal: out of Request::on_event, any other callback of the C API, or a Mutex's loss
+ * handler. Only the work of Election::run may throw, and that must not longjmp either.
+ *
+ * A process uses one version of this header. The classes change size between releases, and the linker and the loader keep one copy of
+ * each inline function. The exception is a shared library or program that is compiled with -fvisibility=hidden, and passes none of these
+ * classes to the rest. Since 0.2. */
 #ifndef REDLATCH_HPP
 #define REDLATCH_HPP
 
@@ -49,12 +56,18 @@ using ms = std::chrono::milliseconds;
 inline constexpr ms forever{RL_FOREVER};
 inline constexpr std::uint64_t thread_owner = RL_OWNER_THREAD; /* the calling thread as an owner. Since 0.4 */
 
-/* The statuses as std::error_code. */
+/* The statuses as std::error_code. Since 0.6, RL_E_DEADLOCK compares equal to std::errc::resource_deadlock_would_occur. */
 inline const std::error_category &category() noexcept
 {
     static const struct Category final : std::error_category {
         const char *name() const noexcept override { return "redlatch"; }
         std::string message(int status) const override { return rl_strstatus(status); }
+        using std::error_category::equivalent;
+        bool equivalent(int status, const std::error_condition &condition) const noexcept override
+        {
+            return std::error_category::equivalent(status, condition) ||
+                   (status == RL_E_DEADLOCK && condition == std::errc::resource_deadlock_would_occur);
+        }
     } instance;
     return instance;
 }
@@ -105,32 +118,39 @@ struct Refusal {
     const char *why;
 };
 
-/* A C struct with room for its name. Copying it allocates nothing, and cannot fail. */
+/* Null without memory. */
+inline std::shared_ptr<const std::string> shared_copy(std::string_view text) noexcept
+{
+#if defined(__cpp_exceptions)
+    try {
+        return std::make_shared<const std::string>(text);
+    } catch (const std::bad_alloc &) {
+        return nullptr;
+    }
+#else
+    return std::make_shared<const std::string>(text);
+#endif
+}
+
+/* A C struct that may own its name. Its copies share that, so copying cannot fail. There is no move: a source keeps its name. */
 template <class Struct> class WithName : public Struct
 {
   public:
     WithName() noexcept : Struct() {}
-    WithName(const WithName &other) noexcept : Struct() { *this = other; }
-    WithName &operator=(const WithName &other) noexcept
-    {
-        const char *start = static_cast<const char *>(other.name);
-        Struct::operator=(other);
-        std::char_traits<char>::move(own_name_, other.own_name_, sizeof own_name_);
-        if (!std::less<const char *>()(start, other.own_name_) && std::less<const char *>()(start, std::end(other.own_name_)))
-            this->name = own_name_ + (start - other.own_name_);
-        return *this;
-    }
+    WithName(const WithName &) noexcept = default;
+    WithName &operator=(const WithName &) noexcept = default;
 
   protected:
-    /* A name that does not fit is cut to a length that is still refused. */
+    /* Without memory the name stays null, which every call refuses. */
     void own(std::string_view what) noexcept
     {
-        this->name_len = what.copy(own_name_, RL_MAX_NAME + 1);
-        this->name = own_name_;
+        own_name_ = shared_copy(what);
+        this->name = own_name_ ? own_name_->data() : nullptr;
+        this->name_len = what.size();
     }
 
   private:
-    char own_name_[RL_MAX_NAME + 8] = {};
+    std::shared_ptr<const std::string> own_name_;
 };
 
 /* This binds to a temporary string with any allocator, and to nothing else. */
@@ -203,7 +223,11 @@ template <class T> class [[nodiscard]] Result : public rli::Testable<T>
     {
         return Result<void>::value(), *value_;
     }
-    T value() &&
+    template <class U = T, std::enable_if_t<!std::is_same_v<U, Lock>, int> = 0> T value() &&
+    {
+        return Result<void>::value(), std::move(*value_);
+    }
+    template <class U = T, std::enable_if_t<std::is_same_v<U, Lock>, int> = 0> [[nodiscard]] T value() &&
     {
         return Result<void>::value(), std::move(*value_);
     }
@@ -218,12 +242,13 @@ struct Options : rl_options {
     Options() noexcept { rl_options_init_sized(this, sizeof(rl_options)); }
 };
 
-/* One acquisition in full. Since 0.5 it keeps a copy of a name that is a temporary std::string, and so do its copies; a copy into a plain
- * rl_request borrows that. Any other name is borrowed: it must live until the call. */
+/* One acquisition in full. Since 0.5 it keeps a copy of a name that is a temporary std::string, which its copies share. A plain rl_request
+ * that is copied from it borrows that name, so one of those Requests must live until the call: a function that makes one from a temporary
+ * string must return Request, not rl_request. Any other name is borrowed: it must live until the call. */
 struct Request : rli::WithName<rl_request> {
     Request(std::string_view what, ms ttl, ms wait = ms(0)) noexcept
     {
-        rl_request_init_sized(this, sizeof(rl_request));
+        ::rl_request_init_sized(this, sizeof(rl_request));
         name = what.data();
         name_len = what.size();
         ttl_ms = ttl.count();
@@ -240,13 +265,18 @@ struct Request : rli::WithName<rl_request> {
     {
         own(what);
     }
+    /* The macro rl_request_init passes the size of the whole Request, and must write only the C struct. */
+    friend void rl_request_init_sized(Request *request, std::size_t size) noexcept
+    {
+        ::rl_request_init_sized(request, size < sizeof(rl_request) ? size : sizeof(rl_request));
+    }
 };
 
 /* All settings of an election. The name is kept as by a Request; a borrowed one must live until Client::election. Since 0.3. */
 struct ElectionOptions : rli::WithName<rl_election_options> {
     explicit ElectionOptions(std::string_view what) noexcept
     {
-        rl_election_options_init_sized(this, sizeof(rl_election_options));
+        ::rl_election_options_init_sized(this, sizeof(rl_election_options));
         name = what.data();
         name_len = what.size();
     }
@@ -254,6 +284,10 @@ struct ElectionOptions : rli::WithName<rl_election_options> {
     explicit ElectionOptions(rli::Temporary<Allocator> what) noexcept : ElectionOptions(std::string_view())
     {
         own(what);
+    }
+    friend void rl_election_options_init_sized(ElectionOptions *options, std::size_t size) noexcept
+    {
+        ::rl_election_options_init_sized(options, size < sizeof(rl_election_options) ? size : sizeof(rl_election_options));
     }
 };
 
@@ -312,7 +346,7 @@ class Report
 };
 
 /* A lease. The destructor releases it, in at most node_timeout_ms, unless its Client has ended: then the lease runs out by itself. */
-class [[nodiscard]] Lock
+class Lock
 {
   public:
     Lock() noexcept = default;
@@ -623,6 +657,7 @@ class Mutex
 
     /* These wait for other holders, and through outages. They throw std::system_error, or without exceptions abort, for what waiting cannot
      * cure: RL_E_AUTH, RL_E_INVALID and the like, RL_CANCELED after Client::stop, and RL_E_DEADLOCK if this thread holds it already.
+     * That includes RL_E_NO_QUORUM if half of the servers lack the URL's database or a command, or are not of the kind that it says.
      * After a failed try_lock() of this thread they first pause for up to 2 ms, growing to a second if that goes on. */
     void lock() { take(false); }
     void lock_shared() { take(true); }
@@ -694,8 +729,9 @@ class Mutex
         const bool shared;
         const std::thread::id thread = std::this_thread::get_id();
         Hold *next = nullptr;
-        bool reports_loss = false; /* from its entry until the handler is called */
-        Lock lock;                 /* Only its thread uses this. It is destroyed first, which ends the events. */
+        bool reports_loss = false;   /* from its entry until the handler is called */
+        rl_cancel *cancel = nullptr; /* This ends its acquisition, and lives no longer than that. */
+        Lock lock;                   /* Only its thread uses this. It is destroyed first, which ends the events. */
     };
 
     /* std::lock takes one mutex and tries the others. After a refusal it lets go, and begins again with the one that refused. With
@@ -728,10 +764,23 @@ class Mutex
     }
 
     template <class Clock> static Time now() { return Clock::now().time_since_epoch(); }
-    static bool is_transient(int status) noexcept
+    /* Whether so many servers are wrong for their URLs that no majority is left. */
+    static bool is_misconfigured(const rl_report *report) noexcept
     {
-        return status == RL_BUSY || status == RL_E_NO_QUORUM || status == RL_E_TOO_SLOW;
+        std::size_t servers = rl_report_count(report), wrong = 0;
+        rl_node_result node{};
+        node.size = sizeof node;
+        for (std::size_t i = 0; i < servers && rl_report_node(report, i, &node) == RL_OK; i++)
+            wrong += node.hint == RL_HINT_CLUSTER || node.hint == RL_HINT_SENTINEL || node.hint == RL_HINT_CLUSTER_DB ||
+                     node.hint == RL_HINT_COMMAND || node.hint == RL_HINT_SCRIPT_COMMAND ||
+                     std::string_view(node.text).find("ERR DB index") == 0;
+        return wrong > 0 && 2 * wrong >= servers;
     }
+    static bool is_transient(int status, const Report &report) noexcept
+    {
+        return status == RL_BUSY || status == RL_E_TOO_SLOW || (status == RL_E_NO_QUORUM && !is_misconfigured(report.get()));
+    }
+    static constexpr ms retry_pause{10};
 
     Hold *own_hold() const noexcept
     {
@@ -757,11 +806,37 @@ class Mutex
         Hold &hold = *static_cast<Hold *>(data);
         if (event->kind == RL_EVENT_LOST)
             hold.mutex.report_loss(hold);
+        else if (event->kind == RL_EVENT_WAITING && event->status == RL_E_NO_QUORUM && is_misconfigured(event->report))
+            rl_cancel_set(hold.cancel);
+    }
+
+    /* The library waits through any failure of the servers, and keeps the place in the queue. If on_event ends such a wait, one more
+     * attempt gives the cause. */
+    int acquire(Hold &hold, ms wait, rl_report *report) const noexcept
+    {
+        if (int status = wait == ms(0) ? RL_OK : rl_cancel_new(client_, &hold.cancel); status != RL_OK)
+            return status;
+        Request request(name_, ttl_, wait);
+        request.shared = hold.shared;
+        request.renew = 1;
+        request.on_event = on_event;
+        request.event_data = &hold;
+        request.cancel = hold.cancel;
+        rl_lock *taken = nullptr;
+        int status = rl_acquire_with(client_, &request, report, &taken);
+        rl_cancel_free(std::exchange(hold.cancel, nullptr));
+        if (status == RL_CANCELED) {
+            request.cancel = nullptr;
+            request.wait_ms = 0;
+            status = rl_acquire_with(client_, &request, report, &taken);
+        }
+        hold.lock = Lock(taken);
+        return status;
     }
 
     /* The servers' queue orders all threads, also those of this object. One that has its lease then waits for the holds of this object
      * that are still being released, or have lost theirs. */
-    Result<> attempt(bool shared, ms wait) noexcept
+    Result<> attempt(bool shared, ms wait, rl_report *report) noexcept
     {
         const Steady::time_point deadline = Steady::now() + wait;
         if (own_hold())
@@ -769,15 +844,8 @@ class Mutex
         std::unique_ptr<Hold> hold(new (std::nothrow) Hold(*this, shared));
         if (!hold)
             return Result<>(RL_E_NO_MEMORY);
-        Request request(name_, ttl_, wait);
-        request.shared = shared;
-        request.renew = 1;
-        request.on_event = on_event;
-        request.event_data = hold.get();
-        rl_lock *taken = nullptr;
-        if (int status = rl_acquire_with(client_, &request, nullptr, &taken); status != RL_OK)
+        if (int status = acquire(*hold, wait, report); status != RL_OK)
             return Result<>(status);
-        hold->lock = Lock(taken);
 
         /* The guard ends before the hold does, whose release waits for on_event. */
         std::unique_lock<std::mutex> guard(state_);
@@ -795,9 +863,12 @@ class Mutex
     void take(bool shared)
     {
         back_off();
-        Result<> result = attempt(shared, forever);
-        while (is_transient(result.status()))
-            result = attempt(shared, forever);
+        Report report;
+        Result<> result = attempt(shared, forever, report.get());
+        while (is_transient(result.status(), report)) {
+            std::this_thread::sleep_for(retry_pause);
+            result = attempt(shared, forever, report.get());
+        }
 #if defined(__cpp_exceptions)
         result.value();
 #else
@@ -811,7 +882,7 @@ class Mutex
         std::unique_lock<std::mutex> guard(state_);
         bool may_succeed = admits(shared);
         guard.unlock();
-        if (may_succeed && attempt(shared, ms(0)))
+        if (may_succeed && attempt(shared, ms(0), nullptr))
             return true;
         backoff().refused_by = id();
         return false;
@@ -824,12 +895,12 @@ class Mutex
             Time time = deadline - now<Clock>();
             return time > ms(RL_MAX_TTL_MS) ? ms(RL_MAX_TTL_MS) : time > ms(0) ? std::chrono::ceil<ms>(time) : ms(0);
         };
-        for (;;) {
-            int status = attempt(shared, left()).status();
-            if (!is_transient(status))
+        for (Report report;;) {
+            int status = attempt(shared, left(), report.get()).status();
+            if (!is_transient(status, report))
                 return status == RL_OK;
             ms pause = left();
-            std::this_thread::sleep_for(pause < ms(10) ? pause : ms(10));
+            std::this_thread::sleep_for(pause < retry_pause ? pause : retry_pause);
             if (left() == ms(0))
                 return false;
         }

@@ -7,8 +7,11 @@ usage: python_example.py SOCKET      of a server; the loader must find libredlat
 
 import ctypes
 import re
+import signal
 import subprocess
 import sys
+import threading
+import time
 import unittest
 from pathlib import Path
 
@@ -64,6 +67,21 @@ class Example(unittest.TestCase):
     def test_an_exception_releases_the_lock(self):
         with self.assertRaises(KeyError), self.locked("failing"):
             raise KeyError
+        self.assertEqual(held(), [])
+
+    def test_ctrl_c_during_a_wait_leaves_no_lock(self):
+        def interrupt_and_free():
+            while not ask("KEYS", "*interrupted*queue"):
+                time.sleep(0.01)
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+            example["lib"].rl_release(holder)
+
+        holder = ctypes.c_void_p()
+        example["check"](example["lib"].rl_acquire_renewed(self.client, b"interrupted", 60_000, 0, ctypes.byref(holder)))
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        threading.Thread(target=interrupt_and_free, daemon=True).start()
+        with self.assertRaises(KeyboardInterrupt), example["locked"](self.client, "interrupted", 60_000, 60_000):
+            self.fail("the work has begun")
         self.assertEqual(held(), [])
 
 

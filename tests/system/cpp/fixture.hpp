@@ -5,6 +5,7 @@
 
 extern "C" {
 #include "check.h"
+#include "proxy.h"
 #include "server.h"
 }
 

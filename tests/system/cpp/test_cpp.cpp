@@ -104,6 +104,10 @@ static void a_failure_is_a_result(void **)
     ts_equal(refused.code().value(), RL_BUSY);
     ts_check(refused.code().message() == refused.message() && refused.code().category().name() == std::string_view("redlatch"),
              "code");
+    const std::error_code deadlock = Result<>(RL_E_DEADLOCK).code();
+    ts_check(deadlock == std::errc::resource_deadlock_would_occur && refused.code() != std::errc::resource_deadlock_would_occur &&
+                 deadlock == std::error_condition(RL_E_DEADLOCK, redlatch::category()),
+             "conditions");
     c.stop();
     ts_equal(c.acquire("busy", 1s, redlatch::forever).status(), RL_CANCELED);
 
@@ -216,6 +220,29 @@ static void a_temporary_name_is_owned(void **)
     ts_equal(c.election(redlatch::ElectionOptions(std::string(RL_MAX_NAME + 1, 'n'))).status(), RL_E_INVALID);
     const Request full(std::string("full"), 30s, 2s, 7);
     ts_check(full.ttl_ms == 30000 && full.wait_ms == 2000 && full.owner == 7 && full.size == sizeof(rl_request), "fields");
+}
+
+static rl_request renewed(const Request &base)
+{
+    Request copy = base;
+    copy.renew = 1;
+    return copy;
+}
+
+static void copies_share_an_owned_name(void **)
+{
+    Client c = client();
+    Request base("shared-" + std::to_string(42), 30s);
+    const rl_request sliced = renewed(base);
+    ts_check(sliced.name == base.name, "the name has ended with the copy");
+    auto lock = c.acquire(sliced);
+    ts_check(lock && lock->name() == "shared-42", "%s", lock.message());
+
+    redlatch::ElectionOptions options(std::string("office")), copy = options;
+    ts_check(copy.name == options.name, "the name of an election");
+    rl_request_init(&base);
+    rl_election_options_init(&options);
+    ts_check(base.size == sizeof(rl_request) && options.size == sizeof(rl_election_options), "a macro has written too much");
 }
 
 static void other_names_are_borrowed(void **)
@@ -475,6 +502,7 @@ int main()
 #endif
         CPP_TEST(names_are_any_bytes),
         CPP_TEST(a_temporary_name_is_owned),
+        CPP_TEST(copies_share_an_owned_name),
         CPP_TEST(other_names_are_borrowed),
         CPP_TEST(a_renewed_lock_is_lost),
         CPP_TEST(another_goes_on_with_it),

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <cstdio>
 #include <shared_mutex>
 
 using namespace std::chrono_literals;
@@ -441,6 +442,62 @@ static void lock_fails_for_what_waiting_cannot_cure(void **)
     ts_check(std::string_view(redlatch::last_error()).find("WRONGPASS") != std::string_view::npos, "%s", redlatch::last_error());
 }
 
+static std::string wrong_url;
+
+/* A call that went on trying would run into the test's time limit. */
+static void expect_wrong_server(std::string url, const char *words)
+{
+    wrong_url = std::move(url);
+    expect_refusal(
+        [] {
+            Client c = client(wrong_url.c_str());
+            Mutex(c, "wrong", 30s).lock();
+        },
+        RL_E_NO_QUORUM, words);
+    Client c = client(wrong_url.c_str());
+    ts_check(!Mutex(c, "wrong", 30s).try_lock_shared_for(1h), "locked on %s", wrong_url.c_str());
+    ts_check(std::string_view(redlatch::last_error()).find(words) != std::string_view::npos, "%s", redlatch::last_error());
+}
+
+static void lock_fails_for_a_missing_database(void **)
+{
+    ts_time_limit(20);
+    expect_wrong_server(ts_server_url(server) + std::string("/99"), "DB index");
+}
+
+static void lock_fails_on_a_sentinel_or_a_cluster_node(void **)
+{
+    const char *const as_sentinel[] = {"--sentinel", nullptr};
+    ts_server_options options{};
+    options.args = as_sentinel;
+    options.config = "sentinel.conf";
+    ts_server *sentinel = ts_server_new(&options);
+    std::fclose(std::fopen((ts_server_dir(sentinel) + std::string("/sentinel.conf")).c_str(), "w"));
+    ts_server_restart(sentinel);
+    ts_time_limit(20);
+    expect_wrong_server(ts_server_url(sentinel), "Sentinel");
+
+    ts_proxy *node = ts_proxy_to(server);
+    for (const char *command : {"SET", "EVAL", "EVALSHA"})
+        ts_proxy_answer(node, command, -1, "-MOVED 1 127.0.0.1:1\r\n");
+    expect_wrong_server(ts_proxy_url(node), "MOVED");
+}
+
+/* One wrong server of three leaves a majority, which is waited for. */
+static void lock_waits_beside_one_wrong_server(void **)
+{
+    ts_server *own = ts_server_start(nullptr), *wrong = ts_server_start(nullptr);
+    redlatch::Options options;
+    options.trust = RL_TRUST_ALL;
+    Client c = client((std::string(ts_server_url(server)) + "," + ts_server_url(own) + "," + ts_server_url(wrong) + "/99").c_str(),
+                      options);
+    Mutex mutex(c, "minority", 30s);
+    ts_server_kill(own);
+    int64_t began = ts_mono_ms();
+    ts_check(!mutex.try_lock_for(300ms), "locked on one server of three");
+    ts_check(ts_mono_ms() - began >= 300, "it has given up early: %s", redlatch::last_error());
+}
+
 int main()
 {
     const struct CMUnitTest tests[] = {
@@ -460,6 +517,9 @@ int main()
         CPP_TEST(threads_exclude_each_other_after_a_loss),
         CPP_TEST(lock_waits_through_an_outage),
         CPP_TEST(lock_fails_for_what_waiting_cannot_cure),
+        CPP_TEST(lock_fails_for_a_missing_database),
+        CPP_TEST(lock_fails_on_a_sentinel_or_a_cluster_node),
+        CPP_TEST(lock_waits_beside_one_wrong_server),
     };
     ts_need_server();
     return ts_run_spread(3, "mutex", tests, sizeof tests / sizeof *tests, start, stop);
