@@ -18,7 +18,7 @@ import ports
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 PATIENCE_S = 60
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("REDLATCH_")}
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("REDLATCH_") and name != "RL_TEST_CASE"}
 
 
 class Broken(Exception):
@@ -91,9 +91,9 @@ def background(*command, env=None):
 class Version:
     """One version of redlatch, built from `source` and installed under `directory`."""
 
-    def __init__(self, name, source, directory):
+    def __init__(self, name, source, directory, build=None):
         self.name, self.source = name, source
-        self.build, self.prefix, self.client_path = directory / "build", directory / "prefix", None
+        self.build, self.prefix, self.client_path = build or directory / "build", directory / "prefix", None
         self.lib, self.include = self.prefix / "lib", self.prefix / "include"
         self.env = {"LD_LIBRARY_PATH": str(self.lib), "PKG_CONFIG_PATH": str(self.lib / "pkgconfig")}
 
@@ -227,18 +227,22 @@ class Servers:
 
 
 class Sentinel(Servers):
-    """One primary behind one Sentinel, which has seen `epoch` failovers."""
+    """One primary and its replicas behind one Sentinel, which has seen `epoch` failovers."""
 
-    def __init__(self, epoch):
-        super().__init__(1)
+    def __init__(self, epoch, replicas=0):
+        super().__init__(1 + replicas)
         self.epoch = epoch
-        self.port, self.sentinel_port = ports.reserve(), ports.reserve()
+        self.sentinel_port, *self.ports = (ports.reserve() for _ in range(2 + replicas))
+        self.port = self.ports[0]
 
-    def options(self, _index):
-        return ["--bind", "127.0.0.1", "--port", self.port]
+    def options(self, index):
+        role = ["--replicaof", "127.0.0.1", self.port, "--dbfilename", f"{index}.rdb"] if index else []
+        return ["--bind", "127.0.0.1", "--port", self.ports[index], "--repl-diskless-sync-delay", 0, *role]
 
     def start(self, stack):
         super().start(stack)
+        # A Sentinel looks for replicas at its start, and then only every ten seconds.
+        eventually(lambda: ask(self.sockets[0], "INFO", "replication").count("state=online") == self.count - 1, "the replicas")
         config = self.directory / "sentinel.conf"
         lines = ["bind 127.0.0.1", f"port {self.sentinel_port}", f"logfile {config}.log"]
         lines += [f"sentinel monitor locks 127.0.0.1 {self.port} 1", f"sentinel config-epoch locks {self.epoch}", ""]

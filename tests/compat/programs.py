@@ -29,7 +29,7 @@ def examples_compile(old, new):
         if (text := source.read_text()) in compiled and '#include "' not in text:
             continue
         compiler = ["c++", "-std=c++17"] if source.suffix == ".cpp" else ["cc", "-std=c11", "-D_GNU_SOURCE"]
-        output(*compiler, "-Wall", "-Werror", source, "-o", new.prefix / "example", *flags, "-pthread")
+        output(*compiler, "-Wall", "-Werror", source, "-o", new.prefix / f"example-{old.name}", *flags, "-pthread")
         compiled.add(text)
 
 

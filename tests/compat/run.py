@@ -15,7 +15,9 @@ import sys
 import time
 from pathlib import Path
 
+import cpp
 import data
+import one_file
 import owners
 import programs
 import releases
@@ -23,7 +25,7 @@ import tool
 from harness import ROOT, Broken, NotApplicable, Version, run
 
 NEEDED = ("git", "meson", "c++", "abidiff", "redis-cli", "redis-server")
-# These run beside the others.
+# These run all at once, and the others two at a time.
 MOSTLY_IDLE = (programs.binaries_run, data.sentinel_canaries, data.cluster_canaries, owners.deadlock_records, owners.nested_runs)
 
 
@@ -65,23 +67,23 @@ def main():
         print("SKIP:", reason)
         return 77
     pattern = os.environ.get("RL_TEST_CASE", "*")
-    modules = (programs, tool, data, owners)
+    modules = (programs, cpp, one_file, tool, data, owners)
     checks = [check for module in modules for check in module.CHECKS if fnmatch.fnmatch(check.__name__, pattern)]
     if not checks or not releases.COMMITS:
         sys.exit("there is nothing to check")
 
     work = options.build_dir.resolve()
-    new = Version("the new version", options.source, work / "new")
+    # The build lies as deep as build/quickstart, which has the same flags, so ccache serves the one from the other.
+    new = Version("the new version", options.source, work / "new", work.with_name(f"{work.name}-new"))
     new.install("-Dexamples=disabled", "-Dman=disabled")
     new.build_client(work / "client-new")
     olds = [releases.released(name) for name in releases.COMMITS]
     for old in olds:
         old.build_client(work / f"client-{old.name}")
     pairs = [(check, old) for old in olds for check in checks]
-    with concurrent.futures.ThreadPoolExecutor(len(pairs)) as pool:
-        waiting = [pool.submit(holds, check, old, new) for check, old in pairs if check in MOSTLY_IDLE]
-        results = [holds(check, old, new) for check, old in pairs if check not in MOSTLY_IDLE]
-    return int(not all(results + [each.result() for each in waiting]))
+    with concurrent.futures.ThreadPoolExecutor(len(pairs)) as idle, concurrent.futures.ThreadPoolExecutor(2) as busy:
+        results = [(idle if check in MOSTLY_IDLE else busy).submit(holds, check, old, new) for check, old in pairs]
+    return int(not all(each.result() for each in results))
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import socket
 import tempfile
 from pathlib import Path
 
-from harness import Sentinel, Servers, eventually, expect, expect_equal, output, run
+from harness import Sentinel, Servers, eventually, expect, expect_equal, output, ports, run
 
 SAMPLES = {"TIME": "2s", "SIGNAL": "TERM", "N": "1", "K": "2", "URLS": "redis://127.0.0.1", "ID": "0123456789abcdef"}
 CONFIG = "prefix = app:\nquorum = 2\nfence = quorum\nfence_node = 1\ntrust = auto\nmax_ttl_ms = 90000\ndrift_ppm = 20000\n"
@@ -77,7 +77,8 @@ def shape(value, path=""):
     return {f"{path}: {type(value).__name__}"}
 
 
-def transcript(version, release):
+@functools.cache
+def transcript(version, since_0_4):
     """What a script sees when it uses every command: a set of facts, without the values that differ between runs."""
     facts = set()
     with Servers(3) as servers:
@@ -107,7 +108,7 @@ def transcript(version, release):
         step("busy", "run", "-n", "--status-fd", "1", "job", "true", keep=digits)
         step("busy, own code", "run", "-n", "--exit-busy", "9", "job", "true")
         step("wait in vain", "wait", "-w", "100ms", "job")
-        if release.since("0.4"):
+        if since_0_4:
             step("flock's flags", "run", "-x", "-E", "9", "--timeout", "0.05", "job", "true")
             step("no state file named", "pre-stop")
             step("no failover command", "handover")
@@ -141,12 +142,57 @@ def scripts_see_the_same(old, new):
     """With the new tool, and with the release's tool on the new library. Fields may be added."""
     upgraded = copy.copy(old)
     upgraded.env = new.env
-    expected = transcript(old, old)
+    expected = transcript(old, old.since("0.4"))
     landmarks = {"run: exit 0", "busy: exit 75", "lost: exit 79", "config: exit 0"}
     expect(landmarks <= expected, f"the release's own transcript lacks {landmarks - expected}")
     for what, version in (("the new tool", new), ("the old tool on the new library", upgraded)):
-        facts = transcript(version, old)
+        facts = transcript(version, old.since("0.4"))
         expect(expected <= facts, f"{what} lacks {sorted(expected - facts)}, and has {sorted(facts - expected)}")
 
 
+def settings_are_inherited(old, new):
+    """A command of one version that is given no servers takes the settings of the other's enclosing `run`."""
+    old.require("0.5", "inherited settings")
+    for outer, inner in ((old, new), (new, old)):
+        with Servers(1) as servers:
+            config = servers.directory / "with space.conf"
+            config.write_text(f"urls = {servers.urls}\nprefix = app:\nclient_name = job\nmax_ttl_ms = 90000\n")
+            config.chmod(0o600)
+            for i, settings in enumerate((["--config", config], ["--urls", servers.urls, "--prefix", "app:", "--max-ttl", "90s"])):
+                for ttl, status in (("60s", 0), ("100s", 64)):
+                    nested = ["env", f"LD_LIBRARY_PATH={inner.lib}", inner.tool_path, "lock", "-t", ttl, f"inner{i}-{ttl}"]
+                    done = outer.tool(servers, "run", *settings, "outer", "--", *nested, env={"REDLATCH_URLS": ""})
+                    what = f"{inner.name} inside {outer.name} with {settings[0]} and a ttl of {ttl}: {done.stderr}"
+                    is_held = servers.command("EXISTS", f"app:inner{i}-{ttl}") == ["1"]
+                    expect_equal((done.returncode, is_held), (status, status == 0), what)
+
+
+def handover_statuses(old, new):
+    """Both versions give the documented status in each situation, and none of these is a reason to fail over."""
+    old.require("0.5", "handover without a command")
+    with Sentinel(epoch=0, replicas=1) as servers:
+        primary, replica = (f"127.0.0.1:{port}" for port in servers.ports)
+        servers.command("ACL", "SETUSER", "locker", "on", ">secret", "~*", "&*", "+@all", "-@admin")
+        as_locker = {"REDLATCH_URLS": servers.urls.replace("://", "://locker:secret@")}
+        situations = [
+            (0, ["--check"], {}),
+            (0, ["--check", "--from", primary], {}),
+            (0, ["--from", replica], {}),
+            (64, ["--from", "no port"], {}),
+            (69, ["--check"], {"REDLATCH_URLS": f"redis+sentinel://127.0.0.1:{ports.reserve()}/locks"}),
+            (77, ["--check"], as_locker),
+            (78, ["--from", f"127.0.0.1:{servers.sentinel_port}"], {}),
+            (78, ["--trust", "all"], {}),
+            (78, ["--urls", f"redis://{primary}", "--group", f"{primary},{replica}", "--trust", "all", "true"], {}),
+        ]
+        old.tool_output(servers, "trust", "--vouch", "-y")
+        eventually(lambda: old.tool(servers, "handover", "--check").returncode == 0, "the replica")
+        for version in (old, new):
+            for status, arguments, env in situations:
+                done = version.tool(servers, "handover", *arguments, env=env)
+                expect_equal(done.returncode, status, f"handover {arguments} of {version.name}: {done.stderr}")
+        expect_equal(servers.command("ROLE")[0].split()[0], "master", "the role of the primary")
+
+
 CHECKS = [flags_are_accepted, scripts_see_the_same, config_keys_mean_the_same, sentinel_settings]
+CHECKS += [settings_are_inherited, handover_statuses]
