@@ -123,6 +123,12 @@ def skipped_note(test):
     return "skipped: " + test["name"] + (f": {reason[-1]}" if reason else "")
 
 
+def omissions(test):
+    """A test that passes without one of its checks says so in a line that has "skipped: " or "SKIP: "."""
+    lines = re.findall(r"(?m)^(?:\w+: )?(?:SKIP|skipped): .*", said(test)) if result(test) == "passed" else []
+    return [f"partly run: {test['name']}: {line}" for line in lines]
+
+
 def main(directory, logbase, *arguments):
     if not build(directory, arguments):
         return 1
@@ -134,6 +140,7 @@ def main(directory, logbase, *arguments):
     notes = second_try(directory, logbase, arguments, tests)
     for test in first.values():
         show_failure(test)
+    notes += [note for test in tests.values() for note in omissions(test)]
     results = [result(test) for test in tests.values()]
     with open(f"{directory}/meson-logs/{logbase}.results", "w", encoding="utf-8") as out:
         for test in tests.values():

@@ -29,3 +29,4 @@ check 112 'some program has this status' failed
 check 112 'time bound missed' 'note missed a time bound once.*'
 check 0 '[  SKIPPED ] a_case\n[  PASSED  ] 0 test(s).' skipped
 check 0 '[  SKIPPED ] a_case\n[  PASSED  ] 1 test(s).' 'note skipped: .*: a_case'
+check 0 'skipped: fish is not installed' 'note partly run: .*: skipped: fish is not installed'

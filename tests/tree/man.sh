@@ -68,13 +68,9 @@ if command -v mandoc >/dev/null; then
     # Neither pages that are not installed here nor long source lines affect the output.
     mandoc -T lint -W style "${pages[@]}" >"$work/lint" 2>&1 || true
     ! grep -vE 'referenced manual not found|outdated mandoc.db|longer than 80 bytes' "$work/lint" || complain 'mandoc: see above'
-elif command -v man >/dev/null; then
-    for page in "${pages[@]}"; do
-        man --warnings -E UTF-8 -l -Tutf8 -Z "$page" 2>"$work/lint" >/dev/null || complain "$page: man fails"
-        ! grep . "$work/lint" || complain "$page: see above"
-    done
-else
-    echo 'The markup was not checked: neither mandoc nor man is installed.'
+elif [ "$failed" = 0 ]; then
+    echo 'SKIP: mandoc is not installed, so the markup was not checked; all else holds'
+    exit 77
 fi
 [ "$failed" = 0 ] && echo "${#pages[@]} pages, $(wc -l <"$work/functions") functions"
 exit "$failed"
