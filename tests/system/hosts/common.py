@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: MIT
+"""What the checks of both hosts share: the vendored build of an example, and a Redis server that any user can reach."""
+
+import contextlib
+import os
+import shutil
+import sys
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "compat"))
+from harness import PATIENCE_S, ROOT, Broken, Servers, background, eventually, expect, expect_equal, output, ports, run
+
+__all__ = ["PATIENCE_S", "Broken", "Redis", "background", "build", "eventually", "expect", "expect_equal", "output", "ports", "run"]
+
+
+class Redis(Servers):
+    def __init__(self):
+        super().__init__(1)
+        self.port = ports.reserve()
+        self.url = f"redis://127.0.0.1:{self.port}"
+
+    def options(self, _index):
+        return ["--bind", "127.0.0.1", "--port", self.port]
+
+    def holds(self, name):
+        return self.command("EXISTS", f"rl:{name}") == ["1"]
+
+    def await_waiter(self, name):
+        eventually(lambda: self.command("ZCARD", f"{{rl:{name}}}:queue") != ["0"], f"a waiter for {name}")
+
+    @contextlib.contextmanager
+    def held_by_another(self, name):
+        self.command("SET", f"rl:{name}", "another")
+        try:
+            yield
+        finally:
+            self.command("DEL", f"rl:{name}")
+
+
+def build(example, directory, *arguments):
+    """As the example's Makefile says, with the host's own compiler flags, and without a warning."""
+    project = Path(shutil.copytree(ROOT / "examples" / example, directory / example))
+    output(sys.executable, "-B", ROOT / "packaging/amalgamate.py", project / "redlatch")
+    done = run("make", "-C", project, *arguments)
+    expect(done.returncode == 0 and "warning:" not in done.stderr, f"make: {done.stdout[-2000:]}{done.stderr[-4000:]}")
+    os.chmod(directory, 0o755)  # Under root, both hosts run as another user.
+    return project

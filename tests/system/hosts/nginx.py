@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: MIT
+"""examples/nginx, with its own nginx.conf, in front of a backend that loses updates when two requests overlap."""
+
+import concurrent.futures
+import contextlib
+import http.client
+import http.server
+import shutil
+import signal
+import socket
+import threading
+import time
+from pathlib import Path
+
+from common import PATIENCE_S, Redis, background, build, eventually, expect, expect_equal, ports
+
+PROGRAM = shutil.which("nginx") or "/usr/sbin/nginx"
+NEEDED = (PROGRAM, "/usr/share/nginx/src/configure")
+CLIENTS, WORKERS = 16, 4
+
+
+class Backend(http.server.ThreadingHTTPServer):
+    request_queue_size = 4 * CLIENTS
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", ports.reserve()), Increment)
+        self.counter, self.entered, self.leave = 0, threading.Event(), threading.Event()
+
+
+class Increment(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        value = self.server.counter
+        if self.path.endswith("/stay"):
+            self.server.entered.set()
+            self.server.leave.wait(PATIENCE_S)
+        time.sleep(0.002)
+        self.server.counter = value + 1
+        with contextlib.suppress(ConnectionError):
+            self.send_response(200)
+            self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class Nginx:
+    def __init__(self, stack, project):
+        self.redis, self.backend = stack.enter_context(Redis()), stack.enter_context(Backend())
+        threading.Thread(target=self.backend.serve_forever, daemon=True).start()
+        stack.callback(self.backend.shutdown)
+        self.port, self.log = ports.reserve(), project / "error.log"
+        config = (project / "nginx.conf").read_text().replace("redis://127.0.0.1:6379", self.redis.url)
+        config = config.replace(":8080;", f":{self.port};").replace(":8000;", f":{self.backend.server_port};")
+        private = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (project / "test.conf").write_text(config.replace("http {", "http {" + private))
+        self.master = stack.enter_context(background(PROGRAM, "-p", project, "-c", "test.conf", "-g", "daemon off;"))
+        self.pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(CLIENTS))
+        stack.callback(self.backend.leave.set)
+        eventually(lambda: len(self.workers()) == WORKERS, "the workers")
+
+    def workers(self):
+        return set(Path(f"/proc/{self.master.pid}/task/{self.master.pid}/children").read_text().split())
+
+    def get(self, path):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)) as connection:
+            try:
+                connection.request("GET", path)
+                return connection.getresponse().status
+            except ConnectionError:
+                return "aborted"
+
+    def reload(self):
+        """Returns the old workers, once there are new ones."""
+        old = self.workers()
+        self.master.send_signal(signal.SIGHUP)
+        eventually(lambda: len(self.workers() - old) >= WORKERS, "new workers")
+        return old
+
+    def stay(self):
+        """A request that holds the lock until the backend is told to leave."""
+        self.backend.entered.clear()
+        self.backend.leave.clear()
+        holder = self.pool.submit(self.get, "/serial/stay")
+        expect(self.backend.entered.wait(PATIENCE_S), "the request has not reached the backend")
+        return holder
+
+    def load(self, path, reloads):
+        """The statuses of all requests, and the backend's counter."""
+        self.backend.counter, statuses, stop = 0, [], threading.Event()
+
+        def client():
+            while not stop.is_set():
+                statuses.append(self.get(path))
+
+        clients = [self.pool.submit(client) for _ in range(CLIENTS)]
+        try:
+            for i in range(reloads + 1):
+                old, enough = self.reload() if i else set(), len(statuses) + 200
+                eventually(lambda old=old, enough=enough: len(statuses) > enough and not old & self.workers(), "more requests")
+        finally:
+            stop.set()
+        for each in clients:
+            each.result()
+        return statuses, self.backend.counter
+
+
+def checks(directory):
+    project = build("nginx", directory)
+    yield "it builds with nginx's flags"
+    with contextlib.ExitStack() as stack:
+        nginx = Nginx(stack, project)
+        redis, backend = nginx.redis, nginx.backend
+
+        statuses, counter = nginx.load("/free", reloads=0)
+        expect(counter < statuses.count(200), "the control has lost no update, so the counter shows nothing")
+        yield f"without the lock, {len(statuses)} requests count to {counter}"
+        statuses, counter = nginx.load("/serial/", reloads=5)
+        expect_equal((set(statuses), counter), ({200}, len(statuses)), "the statuses and the counter")
+        yield f"with it, through 5 reloads, {len(statuses)} requests count to {counter}"
+
+        holder = nginx.stay()
+        with socket.create_connection(("127.0.0.1", nginx.port)) as impatient:
+            impatient.sendall(b"GET /serial/ HTTP/1.0\r\n\r\n")
+            redis.await_waiter("serial")
+        eventually(lambda: redis.command("ZCARD", "{rl:serial}:queue") == ["0"], "the end of the wait")
+        yield "a client that goes away leaves the queue"
+
+        redis.command("SET", "rl:serial", "another")
+        expect_equal(holder.result(), "aborted", "a request whose lock is lost")
+        backend.leave.set()
+        redis.command("DEL", "rl:serial")
+        yield "a request whose lock is lost is aborted"
+
+        holder, waiter = nginx.stay(), nginx.pool.submit(nginx.get, "/serial/")
+        redis.await_waiter("serial")
+        old = nginx.reload()
+        eventually(lambda: len(old & nginx.workers()) <= 2, "the exit of the idle workers")
+        nginx.master.send_signal(signal.SIGQUIT)
+        eventually(lambda: nginx.workers() <= old, "the exit of the new workers")
+        backend.leave.set()
+        expect_equal([holder.result(), waiter.result(), nginx.master.wait(PATIENCE_S)], [200, 200, 0], "the statuses")
+        expect(not redis.holds("serial"), "the lock has outlived nginx")
+        yield "a holder and a waiter are served through a reload and a shutdown, which leaves no lock"
+
+    with contextlib.ExitStack() as stack:
+        nginx = Nginx(stack, project)
+        holder = nginx.stay()
+        nginx.master.send_signal(signal.SIGQUIT)
+        eventually(lambda: len(nginx.workers()) == 1, "the exit of the idle workers")
+        nginx.redis.command("CLIENT", "PAUSE", 500)  # The server drops what a client has sent if it closes in that time.
+        nginx.backend.leave.set()
+        expect_equal([holder.result(), nginx.master.wait(PATIENCE_S)], [200, 0], "the statuses")
+        expect(not nginx.redis.holds("serial"), "the worker has not waited for its release")
+        yield "the last worker waits for a slow release"
+
+    alerts = [line for line in nginx.log.read_text().splitlines() if "[error]" not in line and "[notice]" not in line]
+    expect(not alerts, f"nginx has logged: {alerts}")

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: MIT
+"""examples/postgresql in a private cluster, with transactions that lose updates when two of them overlap."""
+
+import concurrent.futures
+import contextlib
+import os
+import re
+import shutil
+import signal
+import time
+from pathlib import Path
+
+from common import PATIENCE_S, Redis, background, build, eventually, expect, expect_equal, output, run
+
+BIN = max((path.parent for path in Path("/usr/lib/postgresql").glob("*/bin/initdb")), default=Path("/usr/lib/postgresql/*/bin"))
+NEEDED = (BIN / "pgbench", f"/usr/include/postgresql/{BIN.parent.name}/server/postgres.h")
+AS_OWNER = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "env", "-C", "/"] if os.getuid() == 0 else []
+LOCK = "SELECT redlatch_xact_lock('job');"
+INCREMENT = "BEGIN;\n{}\nSELECT n FROM counter \\gset\n\\sleep 1 ms\nUPDATE counter SET n = :n + 1;\nCOMMIT;\n"
+
+
+class Cluster:
+    def __init__(self, stack, directory, url):
+        self.home = directory / "cluster"
+        self.home.mkdir()
+        if AS_OWNER:
+            shutil.chown(self.home, "nobody")
+        output(*AS_OWNER, BIN / "initdb", "--no-sync", "--no-locale", "-A", "trust", "-U", "test", self.home / "data")
+        # extension_destdir is Debian's, for extensions that are not installed in the system.
+        settings = {"listen_addresses": "", "unix_socket_directories": self.home, "fsync": "off", "redlatch.urls": url}
+        settings |= {"extension_destdir": directory / "installed", "logging_collector": "on", "port": 5432}
+        options = [f"--{name}={value}" for name, value in settings.items()]
+        self.server = stack.enter_context(background(*AS_OWNER, BIN / "postgres", "-D", self.home / "data", *options))
+        stack.callback(self.server.send_signal, signal.SIGINT)
+        self.env = {"PGHOST": str(self.home), "PGPORT": "5432", "PGUSER": "test", "PGDATABASE": "postgres"}
+        eventually(lambda: self.psql("SELECT 1").returncode == 0, "PostgreSQL")
+
+    def psql(self, *statements):
+        commands = [f"--command={each}" for each in statements]
+        return run(BIN / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *commands, env=self.env, timeout=PATIENCE_S)
+
+    def value(self, *statements):
+        done = self.psql(*statements)
+        expect(done.returncode == 0, f"{statements}: {done.stderr}")
+        return done.stdout.strip()
+
+    def load(self, lock):
+        """The number of transactions, and the counter. The configuration is reloaded all the while."""
+        self.value("UPDATE counter SET n = 0")
+        (self.home / "script").write_text(INCREMENT.format(lock))
+        with background(BIN / "pgbench", "-n", "-c", 8, "-t", 100, "-f", self.home / "script", env=self.env) as pgbench:
+            while pgbench.poll() is None:
+                self.server.send_signal(signal.SIGHUP)
+                time.sleep(0.1)
+            expect_equal(pgbench.returncode, 0, "the status of pgbench")
+            return int(re.search(r"actually processed: (\d+)", pgbench.stdout.read())[1]), int(self.value("TABLE counter"))
+
+
+def expect_timeout(cluster):
+    """The lock is never granted, so any end of the wait is due to the timeout. Returns the milliseconds that it took."""
+    done = cluster.psql("SET statement_timeout = 300", "\\timing on", LOCK)
+    expect("statement timeout" in done.stderr, f"the wait has ended with: {done.stderr}")
+    return float(re.search(r"Time: ([0-9.]+) ms", done.stdout)[1])
+
+
+def checks(directory):
+    build("postgresql", directory, "install", f"PG_CONFIG={BIN}/pg_config", f"DESTDIR={directory}/installed")
+    yield "it builds with PostgreSQL's flags"
+    with contextlib.ExitStack() as stack:
+        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(2))
+        redis = stack.enter_context(Redis())
+        cluster = Cluster(stack, directory, redis.url)
+        cluster.value("CREATE EXTENSION pg_redlatch", "CREATE TABLE counter AS SELECT 0 AS n")
+
+        transactions, counter = cluster.load("")
+        expect(counter < transactions, "the control has lost no update, so the counter shows nothing")
+        yield f"without the lock, {transactions} transactions count to {counter}"
+        expect_equal(cluster.load(LOCK), (800, 800), "the transactions and the counter")
+        yield "with it, through reloads, 800 transactions count to 800"
+
+        with redis.held_by_another("job"):
+            took = min(expect_timeout(cluster) for _ in range(5))
+        expect(took < 900, f"a timeout of 300 ms took at least {took} ms")  # Without an interval, events are a second apart.
+        yield f"a statement_timeout of 300 ms ends a wait after {took:.0f} ms"
+
+        expect("division by zero" in cluster.psql("BEGIN", LOCK, "SELECT 1 / 0").stderr and not redis.holds("job"), "an error")
+        yield "an error releases the lock"
+
+        steal = f"\\! redis-cli -p {redis.port} SET rl:job another PX 12000"
+        done = cluster.psql("BEGIN", LOCK, "UPDATE counter SET n = -1", steal, "SELECT pg_sleep(10)", "COMMIT")
+        expect("the lock is lost" in done.stderr and cluster.value("TABLE counter") == "800", f"a lost lock: {done.stderr}")
+        redis.command("DEL", "rl:job")
+        yield "a transaction whose lock is lost does not commit"
+
+        sessions = [pool.submit(cluster.psql, "BEGIN", LOCK, "SELECT pg_sleep(600)")]
+        eventually(lambda: redis.holds("job"), "the holder")
+        with redis.held_by_another("other"):
+            sessions.append(pool.submit(cluster.psql, LOCK.replace("job", "other")))
+            redis.await_waiter("other")
+            cluster.server.send_signal(signal.SIGINT)
+            expect_equal(cluster.server.wait(PATIENCE_S), 0, "the status of a fast shutdown")
+        expect(all("administrator command" in each.result().stderr for each in sessions), "a session has ended otherwise")
+        expect(not redis.holds("job"), "the lock has outlived PostgreSQL")
+        yield "a fast shutdown ends a holder and a waiter, and leaves no lock"
