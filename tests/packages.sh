@@ -30,6 +30,9 @@ package_there() {
     dpkg-dev) command -v dpkg-buildpackage ;;
     ninja-build) command -v ninja ;;
     prometheus) command -v promtool ;;
+    nginx) command -v nginx || [ -x /usr/sbin/nginx ] ;;
+    nginx-dev) [ -e /usr/share/nginx/src/configure ] ;;
+    postgresql-server-dev-all) ls /usr/include/postgresql/*/server/postgres.h ;;
     nftables) command -v nft ;;
     etcd-server) command -v etcd ;;
     libmariadb-dev) pkg-config --exists libmariadb ;;

@@ -19,7 +19,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 MUTABLE = ("lib", "tools", "include", "packaging")
-COPIED = (*MUTABLE, "tests", "share", "meson.build", "meson_options.txt")
+COPIED = (*MUTABLE, "tests", "share", "meson.build", "meson_options.txt", "LICENSE")
 SUFFIXES = (".c", ".h", ".hpp", ".lua", ".map", ".build", ".conf")
 MOST_SEEDS = 30000
 TS_LATE = 112  # tests/support/check.h

@@ -44,7 +44,7 @@ if command -v promtool >/dev/null; then
     promtool check rules share/alerts.yaml >"$work/out" 2>&1 || complain "$(cat "$work/out")"
     promtool test rules tests/system/alerts.yaml >"$work/out" 2>&1 || complain "$(cat "$work/out")"
 else
-    echo 'promtool is not installed: nothing was parsed'
+    echo 'skipped: promtool is not installed: nothing was parsed'
 fi
 [ "$failed" = 0 ] && echo "$(wc -l <"$work/told") metrics are told, documented and shown"
 exit "$failed"

@@ -22,12 +22,12 @@ cxx=
 for candidate in ${CXX:-} g++ clang++; do
     command -v "$candidate" >/dev/null && { cxx=$candidate; break; }
 done
-[ -n "$cxx" ] || echo 'no C++ compiler: only C is tried'
+[ -n "$cxx" ] || echo 'skipped: no C++ compiler: only C is tried'
 beside=
 if printf '#include <stdio.h>\n#include <readline/readline.h>\n' | $cc -x c -fsyntax-only - 2>/dev/null; then
     beside='#include <stdio.h>\n#include <readline/readline.h>\n'
 else
-    echo 'no readline headers: not tried beside them'
+    echo 'skipped: no readline headers: not tried beside them'
 fi
 
 for header in "$@"; do
@@ -49,7 +49,7 @@ for header in "$@"; do
     *) package='' ;;
     esac
     if [ -n "$package" ]; then
-        pkg-config --exists "$package" || { echo "no $package: $name is not tried"; continue; }
+        pkg-config --exists "$package" || { echo "skipped: no $package: $name is not tried"; continue; }
         extra="-D_GNU_SOURCE $(pkg-config --cflags "$package" | sed 's/-I/-isystem /g')"
     fi
     use="$before#include <$path>\nint use_of_header(void);\nint use_of_header(void) { return 0; }\n"

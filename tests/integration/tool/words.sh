@@ -76,9 +76,13 @@ if command -v fish >/dev/null; then
     diff <(options run | grep -- --) \
         <(fish --no-config -c 'source tools/redlatch/completions/redlatch.fish; complete -C "redlatch run --"' | cut -f 1 | sort) ||
         complain 'the options of the help (<) and of fish (>) differ'
+else
+    echo 'skipped: fish is not installed'
 fi
 if command -v zsh >/dev/null; then
     zsh -n tools/redlatch/completions/_redlatch || complain 'the completions for zsh are wrong'
+else
+    echo 'skipped: zsh is not installed'
 fi
 [ "$failed" = 0 ] && echo "$(wc -w <<<"$commands") commands"
 exit "$failed"
