@@ -969,6 +969,15 @@ static void the_only_replica_is_down(void **state)
     expect_no_change();
 }
 
+/* --check asks for no failover, so only the tool can find that no Sentinel would promote this replica. */
+static void a_replica_of_priority_0_is_no_candidate(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .args = (const char *[]){"--replica-priority", "0", NULL});
+    own_handover("--check");
+    expect_output(69, "has no replica that could take its place");
+}
+
 static bool has_been_surveyed_twice(void *member)
 {
     return calls_of(member, "time") >= 10; /* A survey reads the clock five times. */
@@ -1381,6 +1390,7 @@ static int skip_old_servers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        ts_test(a_replica_of_priority_0_is_no_candidate), /* It waits longest. */
         ts_test(cluster_replica_lags),
         ts_test(sentinel_failover_while_paused),
         ts_test(cluster_restart),

@@ -414,6 +414,21 @@ static void several_prefixes_and_databases(void **state)
     ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "", "x"), 0);
 }
 
+static void one_prefix_in_two_databases(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    char url[128];
+    (void)state;
+
+    snprintf(url, sizeof url, "%s/3", ts_server_url(own));
+    ts_equal(client("trust", "--vouch", "--yes", "--urls", url), 0);
+    ts_equal(run_hook("ExecStop", own, ts_server_url(own), "3:rl:"), 0);
+    start_again(own);
+    ts_equal(run_hook("ExecStartPost", own, ts_server_url(own), "3:rl:"), 0);
+    expect_no_grace_period();
+    ts_check(client("lock", "-n", "--ttl", "1h", "--urls", url, "x") == 0, "%s", output);
+}
+
 static void a_denied_command_is_no_proof(void **state)
 {
     static const char *const denied[] = {"-multi", "-exec", "-client", "-set", "-get", "-info", "-eval", "-del"};
@@ -526,6 +541,7 @@ int main(void)
         ts_test(a_repeated_keyspace_counts_once),
         ts_test(the_drop_in_stops_first),
         ts_test(several_prefixes_and_databases),
+        ts_test(one_prefix_in_two_databases),
         ts_test(a_denied_command_is_no_proof),
         ts_test(a_unix_socket_with_a_password),
         ts_test(mistakes_do_no_harm),
