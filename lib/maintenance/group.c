@@ -161,19 +161,41 @@ void rli_group_read(struct rli_group *group, struct rli_maintenance *m)
     }
 }
 
+/* A session reads only while a reply is owed. A server ignores an empty command, so the next message takes its reply's place. A
+ * second one that comes with it breaks the connection, which no longer matters. */
+static bool await_message(struct rli_server *server, int64_t ms)
+{
+    struct rli_command empty;
+
+    rli_command_begin(&empty);
+    server->timeout = rli_from_ms(ms);
+    return rli_server_run(server, &empty, NULL) || strcmp(rli_server_text(server, 0), "message") == 0;
+}
+
+static bool run_commands(struct rli_server *server, const char *const *word)
+{
+    struct rli_command command;
+
+    for (; *word; word++) {
+        rli_command_begin(&command);
+        for (; *word; word++)
+            rli_arg_word(&command, *word);
+        if (!rli_server_run(server, &command, NULL))
+            return false;
+    }
+    return true;
+}
+
 bool rli_exchange(struct rli_maintenance *m, struct rli_exchange *exchange)
 {
     enum rli_target target = exchange->to == RLI_TO_SENTINEL ? RLI_TARGET_SENTINEL : RLI_TARGET_LISTED;
-    struct rli_command command;
     struct rli_server server;
 
-    rli_command_begin(&command);
-    for (const char *const *word = exchange->words; *word; word++)
-        rli_arg_word(&command, *word);
     bool done = (exchange->to == RLI_TO_MEMBER ? rli_member_open(&server, m, exchange->address)
                                                : rli_server_open(&server, m, target, exchange->address)) &&
-                (!exchange->only_queue || rli_server_call(&server, "MULTI", NULL)) && rli_server_run(&server, &command, NULL) &&
+                run_commands(&server, exchange->words) && (!exchange->listen_ms || await_message(&server, exchange->listen_ms)) &&
                 (server.session.size < sizeof exchange->texts || rli_give_reason(m, "%s: the reply is too long", server.name));
+    exchange->integer = server.session.integer;
     exchange->refused = server.session.count && server.session.type == RLI_ERROR;
     exchange->count = done ? server.session.count : 0;
     exchange->texts[0] = '\0';

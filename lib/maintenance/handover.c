@@ -18,6 +18,7 @@ struct shard {
     struct rli_saved_canary saved;
     char failure[sizeof((struct rli_maintenance *)0)->why]; /* This is why M5 has failed, or empty. */
     bool done;
+    bool sealed; /* This is the last result of m->demote. */
 };
 
 static bool is_plain(const struct rli_maintenance *m)
@@ -223,6 +224,26 @@ static const struct rli_primary *successor_of(struct rli_maintenance *m, struct 
     return named && !rli_same_primary(named, &shard->primary) ? named : NULL;
 }
 
+/* This keeps m->why. */
+static void demote(struct rli_maintenance *m, struct shard *shard)
+{
+    char why[sizeof m->why];
+
+    memcpy(why, m->why, sizeof why);
+    const struct rli_primary *named = m->demote ? poll_for(m, shard->saved.key) : NULL;
+    if (named)
+        shard->sealed = m->demote(m, *named);
+    memcpy(m->why, why, sizeof why);
+}
+
+/* A demotion before M6's reading can make the old primary load its successor's data, which erases what the proof needs. */
+static void wait_until(struct rli_maintenance *m, struct shard *shard, const struct rli_primary *successor, rli_instant until)
+{
+    if (m->cannot_wait && m->cannot_wait(m, successor))
+        demote(m, shard);
+    rli_drive_until(m, until);
+}
+
 /* Waits until no reply of the old primary counts any more (T4). *ret_canary is the one that the successor has by then. */
 static bool await_settling(struct rli_maintenance *m, struct shard *shard, struct rli_primary *successor,
                            struct rli_canary *ret_canary)
@@ -238,7 +259,7 @@ static bool await_settling(struct rli_maintenance *m, struct shard *shard, struc
     while (!(canary = rli_voter_settle(m->voter, shard->saved.key, rli_now(), &again, &key))) {
         if (rli_now() >= until)
             return rli_give_reason(m, "no canary could be written on the new primary");
-        rli_drive_until(m, again);
+        wait_until(m, shard, successor, again);
     }
     const struct rli_primary *named = rli_voter_primary(m->voter, shard->saved.key, RLI_GONE);
     if (!named || !rli_same_primary(named, successor))
@@ -296,7 +317,10 @@ static bool outwait_clock(struct rli_maintenance *m, struct shard *shard, struct
 
     if (!compare_clocks(shard, server, &wait))
         return false;
-    rli_drive_until(m, rli_add(rli_now(), wait));
+    rli_instant until = rli_add(rli_now(), wait);
+    if (wait)
+        demote(m, shard);
+    rli_drive_until(m, until);
     return true;
 }
 
@@ -320,17 +344,40 @@ static bool restore_shard(struct rli_maintenance *m, struct shard *shard, struct
     return restored;
 }
 
+/* Of two runs at once, only the one with the later marker can restore the canary. This one only looks, and keeps m->why. */
+static bool another_run_restores(struct rli_maintenance *m, struct shard *shard, const struct rli_primary *successor)
+{
+    rli_instant until = rli_add(rli_now(), settling_limit);
+    char why[sizeof m->why], marker_key[RLI_MAX_OWN_KEY];
+    struct rli_server_info info;
+    struct rli_canary found;
+    struct rli_server server;
+
+    memcpy(why, m->why, sizeof why);
+    rli_marker_key(shard->saved.key, marker_key);
+    bool read = rli_member_open(&server, m, successor) && rli_server_select(&server, shard->saved.db);
+    while (read && rli_now() < until && rli_server_call(&server, "GET", marker_key, NULL) && *rli_server_text(&server, 0) &&
+           strcmp(rli_server_text(&server, 0), shard->saved.marker) != 0)
+        wait_until(m, shard, successor, rli_add(rli_now(), poll_interval));
+    read = read && rli_server_info(&server, &info) && rli_server_canary(&server, shard->saved.key, &found);
+    rli_server_close(&server);
+    memcpy(m->why, why, sizeof why);
+    return read && rli_canary_same_origin(&found, &shard->saved.canary) && rli_canary_is_current(m, &found, &info);
+}
+
 static int finish_shard(struct rli_maintenance *m, struct shard *shard, struct rli_primary successor)
 {
     char name[RLI_ENDPOINT];
 
     shard->done = true;
     rli_name_address(&successor, name);
-    if (!restore_shard(m, shard, &successor)) {
+    bool skipped = restore_shard(m, shard, &successor) || (!*shard->failure && another_run_restores(m, shard, &successor));
+    demote(m, shard);
+    if (!skipped) {
         rli_say(m, "%s is the new primary, and the grace period was not skipped: %s", name, m->why);
         return RL_BUSY;
     }
-    rli_say(m, "%s is the new primary; nothing was lost, so the grace period was skipped%s", name,
+    rli_say(m, "%s is the new primary; %s was lost, so the grace period was skipped%s", name, shard->sealed ? "nothing" : "no lock",
             rli_earlier_grace_note(&shard->saved.canary));
     return RL_OK;
 }
@@ -411,12 +458,14 @@ static bool survey_shard(struct rli_maintenance *m, struct shard *shard)
 
 static bool survey(struct rli_maintenance *m, uint32_t index, struct rli_shard_state *ret)
 {
-    *ret = (struct rli_shard_state){0};
+    memset(ret, 0, sizeof *ret);
     struct shard *shards = find_shards(m, &ret->shard_count);
     bool listed = shards && (index < ret->shard_count || rli_give_reason(m, "slots have moved"));
     bool found = listed && survey_shard(m, &shards[index]);
 
     if (listed) {
+        for (uint32_t i = 0; i < ret->shard_count; i++)
+            ret->primaries[i] = shards[i].primary;
         ret->group = shards[index].group;
         memcpy(ret->canary_key, shards[index].saved.key, sizeof ret->canary_key);
         rli_marker_key(ret->canary_key, ret->marker_key);

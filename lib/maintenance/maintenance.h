@@ -8,6 +8,7 @@
 
 #include "env/url.h"
 #include "maintenance/replication.h"
+#include "proto/codec.h"
 #include "redlatch.h"
 
 #include <stdbool.h>
@@ -17,6 +18,8 @@ struct rli_voter;
 
 enum { RLI_MAX_KEYSPACES = 32, RLI_MAX_STATE = 8192 };
 #define RLI_STATE_MAGIC "redlatch-state-1 " /* A state file begins with this. */
+
+#define RLI_MAY_BE_PAUSED "its writes may be paused for up to 30 s; restart it or wait, but never lift the pause"
 
 /* Each database and prefix in use has a canary of its own. */
 struct rli_keyspace {
@@ -29,19 +32,21 @@ struct rli_shard_state {
     uint32_t shard_count;
     struct rli_group group; /* The primary is first. */
     char canary_key[RL_MAX_PREFIX + 64], marker_key[RL_MAX_PREFIX + 64];
+    struct rli_primary primaries[RLI_MAX_PRIMARIES]; /* These are of all shards. */
 };
 
 enum rli_addressee { RLI_TO_MEMBER, RLI_TO_SENTINEL, RLI_TO_GIVEN /* The operator has given the address. */ };
 
-/* One command on a connection of its own, and the reply. */
+/* Commands on a connection of their own, up to the first that fails, and the last reply. */
 struct rli_exchange {
     enum rli_addressee to;
     const struct rli_primary *address;
-    const char *const *words; /* A NULL ends them. */
-    bool only_queue;          /* The command goes into a transaction that is never executed. */
+    const char *const *words; /* A NULL ends each command, and another the list. */
+    int64_t listen_ms;        /* If this is set, the commands subscribe, and the reply is a message that comes in this time. */
     bool refused;             /* The reply is an error, so the command had no effect. */
     uint32_t count;
-    char texts[65536]; /* Each of the reply's texts ends with a NUL. */
+    int64_t integer;
+    char texts[RLI_MAX_MAP_BYTES]; /* Each of the reply's texts ends with a NUL. */
 };
 
 struct rli_maintenance {
@@ -57,7 +62,12 @@ struct rli_maintenance {
     int (*fail_over)(struct rli_maintenance *m); /* It returns 0 if it has started a failover, and -1 if it has not tried. */
     const struct rli_primary *only;              /* `review` may limit the handover to this primary. */
 
-    /* `review` and `fail_over` may use these. `survey` writes nothing; it reports obstacles, and fails if it finds no group. */
+    /* `fail_over` may set these two. `demote` gets the primary that a new poll names: after M6's reading, and before it whenever
+     * `cannot_wait` says so. It returns whether the old primary has acknowledged nothing since the failover began, and never will. */
+    bool (*cannot_wait)(struct rli_maintenance *m, const struct rli_primary *successor);
+    bool (*demote)(struct rli_maintenance *m, struct rli_primary successor);
+
+    /* The callbacks may use these. `survey` writes nothing; it reports obstacles, and fails if it finds no group. */
     const struct rli_url *url;
     bool (*survey)(struct rli_maintenance *m, uint32_t shard, struct rli_shard_state *ret);
     bool (*exchange)(struct rli_maintenance *m, struct rli_exchange *exchange);

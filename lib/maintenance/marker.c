@@ -89,8 +89,11 @@ bool rli_save_canaries(struct rli_server *server, struct rli_server_info *info, 
     uint32_t at[RLI_MAX_KEYSPACES], replies, next = 0;
     struct rli_server_info after;
 
-    if (!rli_server_call(server, "MULTI", NULL) || !queue_commands(server, saved, count, pause, at, &replies) ||
-        !rli_server_call(server, "EXEC", NULL))
+    if (!rli_server_call(server, "MULTI", NULL) || !queue_commands(server, saved, count, pause, at, &replies))
+        return false;
+    bool executed = rli_server_call(server, "EXEC", NULL);
+    server->may_be_paused = pause && (executed || server->session.type != RLI_ERROR);
+    if (!executed)
         return false;
     for (uint32_t i = 0; i < replies; i++) {
         const char *text = rli_server_text(server, i);

@@ -116,6 +116,8 @@ static int save(struct local *local, struct rli_maintenance *m)
     state.paused_until = rli_add(rli_now(), pause - rli_drift(&m->voter->servers->env->terms, pause));
     if (!rli_save_canaries(&local->server, &local->info, state.saved, state.count, true)) {
         rli_say(m, "the restart will need a grace period: %s", m->why);
+        if (local->server.may_be_paused)
+            rli_say(m, "%s: " RLI_MAY_BE_PAUSED, local->server.name);
         return m->status;
     }
     memcpy(state.replid, local->info.replid, sizeof state.replid);
@@ -282,6 +284,8 @@ int rli_after_start(struct rli_maintenance *m)
     (void)rli_state_parse(m->state, &state);
     if (!open_local(&local, m, startup_patience) || !await_final_ids(&local, &state)) {
         rli_say(m, "the grace period is left to the first client: %s", m->why);
+        if (state.count && rli_now() < state.paused_until)
+            rli_say(m, "%s: if it has not restarted, " RLI_MAY_BE_PAUSED, local.server.name);
         close_local(&local);
         return m->status;
     }

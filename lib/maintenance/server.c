@@ -61,7 +61,7 @@ void rli_drive_until(struct rli_maintenance *m, rli_instant until)
 static bool await(struct rli_server *server)
 {
     struct rli_session *session = &server->session;
-    rli_instant until = rli_add(rli_now(), server->m->voter->servers->env->terms.node_timeout);
+    rli_instant until = rli_add(rli_now(), server->timeout);
 
     while (rli_session_state(session) == RLI_SESSION_BUSY && rli_now() < until)
         rli_poll_turn(server->m->poll, until);
@@ -75,7 +75,7 @@ static bool await(struct rli_server *server)
 bool rli_server_open(struct rli_server *server, struct rli_maintenance *m, enum rli_target target,
                      const struct rli_primary *address)
 {
-    *server = (struct rli_server){.m = m, .patient_until = RLI_GONE};
+    *server = (struct rli_server){.m = m, .timeout = m->voter->servers->env->terms.node_timeout, .patient_until = RLI_GONE};
     if (address)
         rli_name_address(address, server->name);
     else

@@ -12,6 +12,8 @@ struct rli_server {
     struct rli_session session;
     char name[RLI_ENDPOINT];
     uint32_t db;
+    bool may_be_paused;        /* A transaction with CLIENT PAUSE was sent, and not refused. */
+    rli_span timeout;          /* This is for each reply, and at first the node timeout. */
     rli_instant patient_until; /* Until then a command is repeated while the server is not ready for it after a start. */
 };
 
@@ -28,7 +30,7 @@ bool rli_server_open(struct rli_server *server, struct rli_maintenance *m, enum 
                      const struct rli_primary *address);
 void rli_server_close(struct rli_server *server);
 
-/* Each waits one node timeout at most, and leaves the reply in server->session. An error reply is a failure. */
+/* Each waits for the timeout at most, and leaves the reply in server->session. An error reply is a failure. */
 bool rli_server_run(struct rli_server *server, const struct rli_command *command, struct rli_map_parser *parser);
 bool rli_server_call(struct rli_server *server, const char *name, ...) __attribute__((sentinel));
 bool rli_server_select(struct rli_server *server, uint32_t db);

@@ -192,6 +192,11 @@ static inline void copy_file(const ts_server *local, const char *from, const cha
     ts_equal(run_with((const char *[]){"env", "-C", ts_server_dir(local), "cp", from, to, NULL}), 0);
 }
 
+static inline bool has_blocked_client(void *member)
+{
+    return ts_info_int(member, "blocked_clients") > 0;
+}
+
 static inline bool can_pause_writes(ts_server *any)
 {
     return strncmp(ts_info(any, "redis_version"), "6.0.", 4) != 0;

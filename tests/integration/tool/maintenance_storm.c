@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* maintenance_storm.c - clients contend through random restarts, crashes, restores, and failovers with and without losses, all
- * with pre-stop, post-start and handover. No two leases may overlap, and no fencing token may fall.
+ * with pre-stop, post-start and handover. No two leases may overlap, and no fencing token may fall. An application writes throughout,
+ * and must have lost nothing when the tool says so.
  *
  * usage: test_tool_maintenance_storm [SECONDS [SEED]]     A single server, Sentinel and a cluster each get that time, at once. */
+#include "application.h"
 #include "deployment.h"
 #include "maintenance.h"
 
@@ -177,7 +179,10 @@ static bool hand_over(void)
         fputs(output, stdout);
     primary = skipped ? ts_await_new_primary(d, old, SLOT) : ts_primary_at(d, SLOT);
     ts_check(output_end != 69 || primary == old, "it has failed over after all: %s", output);
-    demote(old);
+    if (!skipped || strstr(output, "warning"))
+        demote(old);
+    else
+        check_output("nothing was lost");
     return skipped;
 }
 
@@ -210,8 +215,12 @@ static void run_event(unsigned *state)
 
     for (unsigned pick = draw(state, d ? 14 : 7); pick >= event->weight; event++)
         pick -= event->weight;
+    int first_write = await_application(primary);
     event->count++;
+    *output = '\0';
     event->skipped += event->run();
+    if (strstr(output, "nothing was lost"))
+        ts_check(lost_writes(primary, first_write) == 0, "%s have lost writes: %s", event->name, output);
     if (d) {
         ts_deployment_recover(d);
         primary = ts_primary_at(d, SLOT);
@@ -227,6 +236,7 @@ static void storm(const char *kind)
     primary = d ? ts_primary_at(d, SLOT) : ts_server_start(saving);
     ledger.url = d ? d->url : ts_server_url(primary);
     use_servers(ledger.url);
+    start_application((ts_server *[]){primary, d ? ts_replica_of(d, primary, 0) : NULL, NULL});
     for (int i = 0; i < CLIENTS; i++) {
         states[i] = draw(&state, 1000000);
         ts_equal(pthread_create(&threads[i], NULL, contend, &states[i]), 0);

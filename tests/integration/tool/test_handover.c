@@ -2,8 +2,7 @@
 /* test_handover.c - planned maintenance on real Sentinel services and clusters (M1 to M7).
  *
  * The command under `handover` only waits, while the test plays the failover. */
-#include "deployment.h"
-#include "maintenance.h"
+#include "handover.h"
 
 #if TS_TLS
 #include "../tls/certs.h"
@@ -11,44 +10,8 @@
 
 static const char *const saving[] = {"--save", "3600", "1", NULL};
 
-static ts_deployment *d;
-static ts_server *primary, *replica, *third; /* These are the servers of the shard that has SLOT. */
 static struct tool handover;
 static char gate[PATH_MAX];
-
-static bool is_valkey_9(void)
-{
-    return ts_server_is_valkey(server) && strtol(ts_info(server, "valkey_version"), NULL, 10) >= 9;
-}
-
-static bool is_connected_to_its_peers(void *sentinel)
-{
-    const redisReply *peers = ts_reply(sentinel, "SENTINEL SENTINELS " TS_SERVICE);
-
-    for (size_t i = 0; i < peers->elements; i++)
-        for (size_t j = 0; j + 1 < peers->element[i]->elements; j += 2)
-            if (strcmp(peers->element[i]->element[j]->str, "flags") == 0 &&
-                strcmp(peers->element[i]->element[j + 1]->str, "sentinel") != 0)
-                return false;
-    return true;
-}
-
-static void deploy(bool cluster, ts_deployment_options options)
-{
-    ts_time_limit(120);
-    d = cluster ? ts_cluster_start(&options) : ts_sentinel_start(&options);
-    primary = ts_primary_at(d, SLOT);
-    replica = ts_replica_of(d, primary, 0);
-    third = ts_replica_of(d, primary, 1);
-    use_servers(d->url);
-    ts_await_replicas(d, primary);
-    /* For a coordinated failover, a Sentinel asks for votes only once. It reaches a peer that started after it a second later. */
-    for (int i = 0; !cluster && is_valkey_9() && i < d->options.sentinels; i++)
-        ts_check(ts_eventually(SOON, is_connected_to_its_peers, ts_sentinel_at(d, i)), "Sentinel %d has not reached its peers", i);
-}
-
-#define sentinel(...) deploy(false, (ts_deployment_options){__VA_ARGS__})
-#define cluster(...) deploy(true, (ts_deployment_options){__VA_ARGS__})
 
 static void launch_with(const char *option, const char *value)
 {
@@ -98,7 +61,7 @@ static void finish(int status, const char *text)
 
 static void expect_skipped(void)
 {
-    finish(0, "the grace period was skipped");
+    finish(0, "no lock was lost, so the grace period was skipped");
     expect_no_grace_period();
 }
 
@@ -106,11 +69,6 @@ static void expect_not_skipped(const char *reason)
 {
     finish(1, reason);
     expect_grace_period();
-}
-
-static void cut_off(const ts_server *one, const ts_server *other)
-{
-    ts_cut(d, ts_host(d, one), ts_host(d, other));
 }
 
 static bool is_linked(void *follower)
@@ -234,11 +192,6 @@ static void begin_plain(void)
 {
     deploy_plain("yes");
     begin_listed(replica, primary);
-}
-
-static bool is_primary(void *member)
-{
-    return strcmp(ts_info(member, "role"), "master") == 0;
 }
 
 static void fail_over_plain(void)
@@ -468,11 +421,6 @@ static void an_unnoticed_failover_before_this_one(void **state)
     ts_await_replicas(d, primary);
     promote(replica, 3);
     expect_not_skipped("not skipped: an earlier failover");
-}
-
-static bool has_blocked_client(void *member)
-{
-    return ts_info_int(member, "blocked_clients") > 0;
 }
 
 /* The Sentinels turn to the replica between the tool's first poll and its marker. */
@@ -778,68 +726,6 @@ static void the_command_decides_the_status(void **state)
 
 /* ---- Failovers that the tool starts ---------------------------------------------------------- */
 
-static const char *address_of(const ts_server *member)
-{
-    static char text[32];
-
-    snprintf(text, sizeof text, "127.0.0.1:%d", ts_member_of(d, member)->port);
-    return text;
-}
-
-/* Returns the first line of a page of the manual that has the text, from there on. */
-static const char *documented(const char *page, const char *text)
-{
-    static char line[1024];
-    FILE *file = fopen(page, "re");
-
-    ts_check(file, "there is no %s", page);
-    do
-        ts_check(fgets(line, sizeof line, file), "%s has no %s", page, text);
-    while (!strstr(line, text));
-    fclose(file);
-    line[strcspn(line, "\n")] = '\0';
-    return strstr(line, text);
-}
-
-#define SERVERS_PAGE PACKAGING "/../docs/servers.md"
-#define OPERATIONS_PAGE PACKAGING "/../docs/operations.md"
-
-static void create_user(ts_server *member, const char *name, const char *start_of_line)
-{
-    char command[1024];
-
-    snprintf(command, sizeof command, "ACL SETUSER %s%s", name,
-             strchr(documented(SERVERS_PAGE, start_of_line) + strlen("ACL SETUSER "), ' '));
-    const char *reply = ts_command(member, command); // NOLINT(clang-diagnostic-format-security): the line has no percent sign
-    ts_check(strcmp(reply, "OK") == 0, "%s: %s", command, reply);
-}
-
-/* Creates the documented maintenance users, and returns their URL. */
-static const char *maintenance_url(void)
-{
-    static char url[1024];
-    const char *hosts = strchr(d->url, '@') ? strchr(d->url, '@') + 1 : strstr(d->url, "//") + 2;
-
-    for (int i = 0; i < d->count; i++) {
-        create_user(d->members[i].server, "maintenance", d->members[i].sentinel ? "ACL SETUSER poll on" : "ACL SETUSER locks on");
-        create_user(d->members[i].server, "maintenance",
-                    d->members[i].sentinel ? "ACL SETUSER maintenance +sentinel" : "ACL SETUSER maintenance +multi");
-    }
-    snprintf(url, sizeof url, "redis+%s://maintenance:CHANGE-THIS@%.*s%s", d->cluster ? "cluster" : "sentinel",
-             (int)strcspn(hosts, "?"), hosts, d->cluster ? "" : "?sentinel_username=maintenance&sentinel_password=CHANGE-THAT");
-    return url;
-}
-
-static bool has_subcommand_acls(void)
-{
-    return strtol(ts_info(server, "redis_version"), NULL, 10) >= 7;
-}
-
-static void expect_output(int status, const char *text)
-{
-    ts_check(output_end == status && strstr(output, text), "status %d: %s", output_end, output);
-}
-
 static void expect_no_change(void)
 {
     ts_check(ts_primary_at(d, SLOT) == primary && is_primary(primary), "there was a failover");
@@ -852,37 +738,6 @@ static bool is_paused(void)
                                "--prefix", "other:", "x");
 
     return end_of(&writer) == 69;
-}
-
-/* Takes one lock after another for an hour until the tool has ended and locking has resumed, and returns the longest time without a
- * grant. Then none of those locks may be free. */
-static int64_t lock_throughout(struct tool *tool)
-{
-    int64_t last = ts_mono_ms(), longest = 0;
-    int count = 0, attempts = 0, after_end = 0, granted[4096];
-    siginfo_t ended = {0};
-    char name[32];
-
-    for (; after_end < 3 && count < 4096 && ts_mono_ms() - last < SOON; ts_sleep_ms(50)) {
-        ts_equal(waitid(P_PID, (id_t)tool->child.pid, &ended, WEXITED | WNOHANG | WNOWAIT), 0);
-        if (ended.si_pid && ended.si_status)
-            break;
-        snprintf(name, sizeof name, "{b}%d", ++attempts);
-        if (run_with((const char *[]){client_tool(), "lock", "-n", "--ttl", "1h", name, NULL}) != 0)
-            continue;
-        granted[count++] = attempts;
-        after_end += ended.si_pid != 0;
-        longest = ts_mono_ms() - last > longest ? ts_mono_ms() - last : longest;
-        last = ts_mono_ms();
-    }
-    ts_in_time(after_end == 3 || ts_mono_ms() - last < 4000, "locking has not resumed in time"); /* A pause may have run out. */
-    await_text(tool, "the grace period was skipped");
-    ts_equal(after_end, 3);
-    for (int i = 0; i < count; i++) {
-        snprintf(name, sizeof name, "{b}%d", granted[i]);
-        expect_refusal(name);
-    }
-    return longest;
 }
 
 /* Runs a line of the manual as the maintenance user. The address is that of a pod, whose port the test cannot choose. */
@@ -904,6 +759,7 @@ static void upgrade_by_recipe(const char *text)
     start_witnesses(&witnesses);
     struct tool tool = start_recipe(text, primary);
     int64_t pause = lock_throughout(&tool);
+    await_text(&tool, "the grace period was skipped");
     ts_equal(end_of(&tool), 0);
     printf("locking paused for %lld ms\n", (long long)pause);
     ts_check(ts_primary_at(d, SLOT) != primary, "there was no failover");
@@ -944,17 +800,6 @@ static void recipe_for_kubernetes(void **state)
     sentinel(.replicas = 1, .detection_ms = 5000, .password = "data", .sentinel_password = "watch");
     upgrade_by_recipe("redlatch handover --from $HOSTNAME");
 }
-
-static int64_t calls_of(ts_server *member, const char *command)
-{
-    char field[64];
-
-    snprintf(field, sizeof field, "cmdstat_%s:calls=", command);
-    const char *found = strstr(ts_command(member, "INFO commandstats"), field);
-    return found ? strtoll(found + strlen(field), NULL, 10) : 0;
-}
-
-#define own_handover(...) output_with("handover", "--node-timeout", "5s", __VA_ARGS__)
 
 static void the_only_replica_is_down(void **state)
 {
@@ -1119,11 +964,6 @@ static bool deploy_for_a_pause(void)
     return true;
 }
 
-static bool was_paused(void *member)
-{
-    return calls_of(member, "client|pause") >= 2; /* The first call is a probe. */
-}
-
 /* Returns while the tool waits for the replica, with the primary paused. */
 static void start_with_a_lagging_replica(void)
 {
@@ -1170,7 +1010,7 @@ static void expect_the_pause_to_outlast(void (*event)(void))
     ts_took(ts_mono_ms() - begun, 0, 1500);
     await_text(&handover, "stays paused");
     ts_equal(end_of(&handover), 1);
-    ts_equal(calls_of(primary, "client|unpause"), 0);
+    ts_check(!is_primary(primary) || calls_of(primary, "client|unpause") == 0, "the pause of a primary was lifted");
 }
 
 static void begin_another_failover(void)
@@ -1218,17 +1058,6 @@ static void no_pause_with_impatient_sentinels(void **state)
     expect_output(78, "down-after-milliseconds 4999");
     ts_check(!was_paused(primary) && !has_marker(primary), "something was changed");
     expect_no_change();
-}
-
-static void a_pause_outlasts_the_failover(void **state)
-{
-    (void)state;
-    if (!deploy_for_a_pause())
-        skip();
-    own_handover("--");
-    expect_output(0, "was skipped");
-    ts_check(was_paused(primary), "there was no pause");
-    ts_equal(calls_of(primary, "client|unpause"), 0);
 }
 
 /* ---- Restarts -------------------------------------------------------------------------------- */
@@ -1379,14 +1208,6 @@ static void cluster_node_fails_over_when_it_stops(void **state)
     expect_grace_period();
 }
 
-static int skip_old_servers(void **state)
-{
-    start_server(state);
-    if (!can_pause_writes(server))
-        ts_skip_program("the server cannot pause only writes");
-    return 0;
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1422,7 +1243,6 @@ int main(void)
         ts_test(a_pause_outlasts_another_failover),
         ts_test(a_pause_outlasts_an_unannounced_promotion),
         ts_test(a_pause_outlasts_silent_sentinels),
-        ts_test(a_pause_outlasts_the_failover),
         ts_test(no_pause_with_impatient_sentinels),
         ts_test(a_poll_without_a_majority_is_repeated),
         ts_test(over_tls),

@@ -429,6 +429,34 @@ static void one_prefix_in_two_databases(void **state)
     ts_check(client("lock", "-n", "--ttl", "1h", "--urls", url, "x") == 0, "%s", output);
 }
 
+/* The tool may not read the server's ids again after the transaction. */
+static void a_failure_after_the_pause_names_it(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    char path[PATH_MAX];
+    (void)state;
+
+    snprintf(path, sizeof path, "%s/state", ts_server_dir(own));
+    ts_ok(own, "CLIENT PAUSE 30000 WRITE");
+    struct tool tool = start("pre-stop", "--state", path, "--node-timeout", "1m");
+    ts_check(ts_eventually(SOON, has_blocked_client, own), "the tool does not write");
+    ts_ok(own, "ACL SETUSER default -info");
+    ts_ok(own, "CLIENT UNPAUSE");
+    await_text(&tool, "may be paused for up to 30 s");
+    ts_in_time(end_of(&tool) == 77, "%s", tool.text);
+}
+
+static void post_start_names_the_pause_of_a_server_that_still_runs(void **state)
+{
+    ts_server *own = used_server(SAVING);
+    (void)state;
+
+    ts_equal(pre_stop(own), 0);
+    ts_equal(run_hook("ExecStartPre", own, "", ""), 0);
+    ts_equal(post_start(own), 69);
+    check_output("may be paused for up to 30 s");
+}
+
 static void a_denied_command_is_no_proof(void **state)
 {
     static const char *const denied[] = {"-multi", "-exec", "-client", "-set", "-get", "-info", "-eval", "-del"};
@@ -500,7 +528,9 @@ static void mistakes_do_no_harm(void **state)
     expect_no_grace_period();
     ts_server_pause(own);
     int64_t begun = ts_mono_ms();
-    ts_equal(run_tool("pre-stop", "--state", path, "--node-timeout", "1m"), 69);
+    output_with("pre-stop", "--state", path, "--node-timeout", "1m");
+    ts_equal(output_end, 69);
+    check_output("may be paused");
     ts_took(ts_mono_ms() - begun, 2000, 2500 + ts_held_up_ms());
 }
 
@@ -542,6 +572,8 @@ int main(void)
         ts_test(the_drop_in_stops_first),
         ts_test(several_prefixes_and_databases),
         ts_test(one_prefix_in_two_databases),
+        ts_test(a_failure_after_the_pause_names_it),
+        ts_test(post_start_names_the_pause_of_a_server_that_still_runs),
         ts_test(a_denied_command_is_no_proof),
         ts_test(a_unix_socket_with_a_password),
         ts_test(mistakes_do_no_harm),

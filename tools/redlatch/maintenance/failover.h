@@ -7,8 +7,8 @@
 
 enum failover_result {
     FAILOVER_REFUSED = -1, /* Nothing has changed, and the shard has an obstacle that says why. */
-    FAILOVER_STARTED,
-    FAILOVER_UNCERTAIN /* One may be under way. It has said why. */
+    FAILOVER_STARTED,      /* The request was accepted or not answered, or another had come first. */
+    FAILOVER_UNCERTAIN     /* None was asked for, but the primary stays paused. */
 };
 
 enum failover_result failover_start(struct shard *shard);

@@ -2,6 +2,7 @@
 /* handover.c - `redlatch handover`: finds the shard, checks it, and has the failover started, by failover.c or by a command. */
 #include "common/commands.h"
 #include "common/servers.h"
+#include "demotion.h"
 #include "failover.h"
 #include "readiness.h"
 #include "terminal/say.h"
@@ -109,18 +110,30 @@ static void inspect(struct handover *handover, uint32_t index)
     struct shard *shard = &handover->shard;
     const uint32_t known = shard->obstacle_count;
     const int status = shard->status;
-    const int64_t begun = shard_now_ms();
+    const int64_t begun = now_ms();
+    const bool own_failover = !handover->command && shard->m.url->kind != RLI_URL_STANDALONE;
 
     while (shard->m.survey(&shard->m, index, &shard->survey)) {
-        int64_t patience = check_replicas(shard);
+        int64_t patience = check_replicas(shard, own_failover);
 
-        if (handover->command || shard_now_ms() - begun >= patience)
+        if (handover->command || now_ms() - begun >= patience)
             break;
         shard->obstacle_count = known;
         shard->status = status;
         shard_sleep_ms(200);
     }
-    check_permissions_and_settings(shard, !handover->command && shard->m.url->kind != RLI_URL_STANDALONE);
+    if (!check_epoch(shard)) { /* A planned failover with a grace period still beats a crash. */
+        if (handover->check)
+            shard_object_why(&shard->m);
+        else
+            say("warning: %s", shard->m.why);
+    }
+    if (own_failover && shard_has_sentinels(shard) && !shard->status) /* The hello has taken up to 2 s. */
+        (void)check_replicas(shard, own_failover);
+    check_permissions_and_settings(shard, own_failover);
+    if (handover->check && shard->pause_ms && !shard->coordinated && !shard->status && /* A real run finds this in its pause. */
+        !shard_await_replicas(shard, NULL, now_ms() + shard->pause_ms / 5))
+        shard_object_why(&shard->m);
 }
 
 static bool inspect_from(struct handover *handover)
@@ -207,6 +220,9 @@ static int fail_over(struct rli_maintenance *m)
         handover->status = status ? status : UNDECIDED;
         return status;
     }
+    defer_signals(true);
+    m->cannot_wait = demotion_cannot_wait;
+    m->demote = demotion_run;
     enum failover_result result = handover->shard.status ? FAILOVER_REFUSED : failover_start(&handover->shard);
     say_obstacles(handover);
     handover->tried = result != FAILOVER_REFUSED;
@@ -245,11 +261,16 @@ int handover_command(struct options *options)
     handover.check = options->check;
     handover.status = UNDECIDED;
     int code = run_handover(&handover, options);
-    if (handover.tried || handover.check)
+    if (handover.check || (handover.command && handover.tried))
         return code;
+    if (handover.tried) /* The demotion may have met some. */
+        say_obstacles(&handover);
     if (handover.command)
         say("%s was not run", handover.command[0]);
+    else if (handover.tried)
+        demotion_report(&handover.shard);
     else if (handover.shard.status && code)
         say("no failover was started, and nothing was changed");
+    defer_signals(false);
     return code;
 }

@@ -4,6 +4,17 @@
 
 #include "terminal/say.h"
 
+#include <signal.h>
+
+void defer_signals(bool defer)
+{
+    sigset_t set;
+
+    sigfillset(&set);
+    sigdelset(&set, SIGALRM); /* This is the time limit of pre-stop. */
+    pthread_sigmask(defer ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
+}
+
 static void say_line(const char *line)
 {
     say("%s", line);

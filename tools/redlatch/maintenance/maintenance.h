@@ -9,5 +9,7 @@ enum { EXIT_GRACE_PERIOD = 1 };
 
 /* Runs a step with the tool's client, and returns the exit status. */
 int maintenance_run(rl_client *client, enum rli_maintenance_step step, struct rli_maintenance *m);
+/* Makes signals wait, so that no server is left paused without a word, or delivers them. */
+void defer_signals(bool defer);
 
 #endif

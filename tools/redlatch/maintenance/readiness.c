@@ -2,6 +2,7 @@
 /* readiness.c - see readiness.h. */
 #include "readiness.h"
 
+#include "demotion.h"
 #include "terminal/say.h"
 
 #include <stdio.h>
@@ -13,7 +14,8 @@ enum {
     START_MS = 2000,      /* This is for a replica that does not answer at all. */
     LEAST_DOWN_AFTER_MS = 5000,
     PAUSE_MARGIN_MS = 500,
-    LONGEST_PAUSE_MS = 10000
+    LONGEST_PAUSE_MS = 10000,
+    HELLO_MS = 2500 /* Each Sentinel sends one every 2 s. */
 };
 
 static bool has_flag(const struct shard *shard, uint32_t n, const char *flag)
@@ -37,17 +39,43 @@ bool shows_failover(const struct shard *shard)
 
 /* ---- Replicas -------------------------------------------------------------------------------- */
 
-/* Marks the replicas among which that Sentinel would choose, and returns whether there is any. */
-static bool read_candidates(struct shard *shard, const struct rli_primary *sentinel)
+static bool is_promotable(const struct shard *shard, uint32_t n)
+{
+    return !has_flag(shard, n, "_down") && !has_flag(shard, n, "disconnected") && number_of(shard, "slave-priority", n) != 0;
+}
+
+static bool has_value(const struct shard *shard, const char *name, uint32_t n, const char *value)
+{
+    return shard_field(shard, name, n) && strcmp(shard_field(shard, name, n), value) == 0;
+}
+
+/* Checks a reply to SENTINEL REPLICAS. A Sentinel that has missed a demotion takes that server's next promotion for a mistake, and
+ * undoes it. One that promotes a server makes any second entry for it replicate itself. */
+static void check_view(struct shard *shard, const char *sentinel)
+{
+    const char *name, *run_id;
+
+    for (uint32_t n = 0; (name = shard_field(shard, "name", n)) && (run_id = shard_field(shard, "runid", n)); n++) {
+        if (!is_promotable(shard, n))
+            continue;
+        if (!*run_id || has_value(shard, "role-reported", n, "master"))
+            shard_object(shard, EXIT_UNAVAILABLE, "the Sentinel %s has not yet seen %s as a replica", sentinel, name);
+        for (uint32_t other = n + 1; *run_id && shard_field(shard, "name", other); other++)
+            if (is_promotable(shard, other) && has_value(shard, "runid", other, run_id))
+                shard_object(shard, EXIT_CONFIG, "the Sentinels list %s also as %s; set replica-announce-ip, and remove one entry",
+                             name, shard_field(shard, "name", other));
+    }
+}
+
+/* Marks the replicas in a reply to SENTINEL REPLICAS among which that Sentinel would choose, and returns whether there is any. */
+static bool read_candidates(struct shard *shard)
 {
     const struct rli_group *group = &shard->survey.group;
     const char *host;
     bool any = false;
 
-    if (!ask(shard, RLI_TO_SENTINEL, sentinel, "SENTINEL", "REPLICAS", shard->m.url->service))
-        return false;
     for (uint32_t n = 0; (host = shard_field(shard, "ip", n)); n++) {
-        if (has_flag(shard, n, "_down") || has_flag(shard, n, "disconnected") || number_of(shard, "slave-priority", n) == 0)
+        if (!is_promotable(shard, n))
             continue;
         for (uint32_t i = 1; i < group->count; i++)
             if (strcmp(group->members[i].address.host, host) == 0 && group->members[i].address.port == number_of(shard, "port", n))
@@ -56,10 +84,18 @@ static bool read_candidates(struct shard *shard, const struct rli_primary *senti
     return any;
 }
 
-/* The leader is the first Sentinel that has the latest view and a replica to promote. */
+/* In TILT mode, a Sentinel accepts a failover and performs it up to 30 s later. */
+static bool is_in_tilt(struct shard *shard, const struct rli_primary *sentinel)
+{
+    if (!ask(shard, RLI_TO_SENTINEL, sentinel, "INFO", "sentinel"))
+        shard_unchecked(shard, "whether a Sentinel is in TILT mode");
+    return *shard_info(shard, "sentinel_tilt") == '1';
+}
+
+/* The leader is the first Sentinel that has the latest view, can act, and has a replica to promote. */
 static void choose_sentinel(struct shard *shard)
 {
-    char name[ADDRESS_TEXT];
+    char tilted[ADDRESS_TEXT] = "";
 
     shard->sentinel.port = 0;
     for (uint32_t i = 0; i < shard->m.url->host_count; i++) {
@@ -67,40 +103,46 @@ static void choose_sentinel(struct shard *shard)
 
         if (!ask(shard, RLI_TO_SENTINEL, &sentinel, "SENTINEL", "MASTER", shard->m.url->service))
             continue;
+        const char *name = name_of(&sentinel);
         if (shows_failover(shard))
-            shard_object(shard, EXIT_UNAVAILABLE, "the Sentinel %s shows a failover under way", address_text(&sentinel, name));
-        if (!shard->sentinel.port && number_of(shard, "config-epoch", 0) == shard->survey.group.epoch &&
-            read_candidates(shard, &sentinel))
-            shard->sentinel = sentinel;
+            shard_object(shard, EXIT_UNAVAILABLE, "the Sentinel %s shows a failover under way", name);
+        if (number_of(shard, "config-epoch", 0) != shard->survey.group.epoch)
+            continue;
+        shard->failover_timeout_ms = rli_max(shard->failover_timeout_ms, number_of(shard, "failover-timeout", 0));
+        if (is_in_tilt(shard, &sentinel)) {
+            address_text(&sentinel, tilted);
+        } else if (ask(shard, RLI_TO_SENTINEL, &sentinel, "SENTINEL", "REPLICAS", shard->m.url->service)) {
+            check_view(shard, name);
+            if (!shard->sentinel.port && read_candidates(shard))
+                shard->sentinel = sentinel;
+        }
     }
+    if (*tilted && !shard->sentinel.port)
+        shard_object(shard, EXIT_UNAVAILABLE, "the Sentinel %s is in TILT mode, which lasts 30 s", tilted);
 }
 
 static bool check_candidate(struct shard *shard, const struct rli_member *member)
 {
-    char name[ADDRESS_TEXT];
-
     if (*member->run_id && member->info.linked)
         return true;
     if (!*member->info.run_id && !ask(shard, RLI_TO_MEMBER, &member->address, "INFO", "server"))
         shard_object_why(&shard->m);
     else
         shard_object(shard, EXIT_UNAVAILABLE, "%s could become the primary, but does not replicate the present one",
-                     address_text(&member->address, name));
+                     name_of(&member->address));
     return false;
 }
 
-int64_t check_replicas(struct shard *shard)
+int64_t check_replicas(struct shard *shard, bool own_failover)
 {
     const struct rli_group *group = &shard->survey.group;
     bool any = false, all_work = true, reconnecting = group->members[0].info.has_replicas;
     uint32_t known = shard->obstacle_count;
-    char name[ADDRESS_TEXT];
 
     for (uint32_t i = 1; i < group->count; i++)
         shard->candidates[i] = !shard_has_sentinels(shard); /* Without an epoch, the proof needs every member (M7). */
     if (shard_has_sentinels(shard))
         choose_sentinel(shard);
-    bool calm = shard->obstacle_count == known;
     for (uint32_t i = 1; i < group->count; i++) {
         reconnecting |= *group->members[i].info.run_id != '\0';
         any |= shard->candidates[i];
@@ -108,21 +150,22 @@ int64_t check_replicas(struct shard *shard)
             all_work &= check_candidate(shard, &group->members[i]);
     }
     if (!any)
-        shard_object(shard, EXIT_UNAVAILABLE, "%s has no replica that could take its place",
-                     address_text(shard_primary(shard), name));
-    if ((any && all_work && calm) || shard->status == EXIT_REFUSED)
+        shard_object(shard, EXIT_UNAVAILABLE, "%s has no replica that could take its place", name_of(shard_primary(shard)));
+    if (any && all_work && own_failover && !shard_has_sentinels(shard) && election_check(shard) > RECONNECT_MS)
+        return 0;
+    if ((any && all_work && shard->obstacle_count == known) || shard->status == EXIT_REFUSED || shard->status == EXIT_CONFIG)
         return 0;
     return reconnecting ? RECONNECT_MS : START_MS;
 }
 
 /* ---- Permissions and settings ---------------------------------------------------------------- */
 
-/* A server checks the permission before the arguments, so a command with a wrong argument tests it without any effect. */
-#define probe(shard, to, address, ...) probe_with(shard, to, address, false, (const char *[]){__VA_ARGS__, NULL})
-static void probe_with(struct shard *shard, enum rli_addressee to, const struct rli_primary *address, bool only_queue,
-                       const char *const *words)
+/* A server checks the permission before the arguments, so a command with a wrong argument tests it without any effect. So
+ * does one in a transaction that is never executed. */
+#define probe(shard, to, address, ...) probe_with(shard, to, address, (const char *[]){__VA_ARGS__, THEN, NULL})
+static void probe_with(struct shard *shard, enum rli_addressee to, const struct rli_primary *address, const char *const *words)
 {
-    if (shard->silent == address || shard_ask(shard, to, address, only_queue, words))
+    if (shard->silent == address || shard_ask(shard, to, address, words))
         return;
     if (!shard->last.refused)
         shard->silent = address;
@@ -149,20 +192,41 @@ static void probe_member(struct shard *shard, const struct rli_primary *member, 
     if (shard->m.url->db)
         probe(shard, RLI_TO_MEMBER, member, "SELECT", "0");
     if (shard->m.url->kind == RLI_URL_CLUSTER) {
-        probe_with(shard, RLI_TO_MEMBER, member, true, (const char *[]){"CLUSTER", "NODES", NULL});
+        probe(shard, RLI_TO_MEMBER, member, "MULTI", THEN, "CLUSTER", "NODES");
         if (own_failover)
             probe(shard, RLI_TO_MEMBER, member, "CLUSTER", "FAILOVER", "wrong");
     } else if (own_failover && !shard->coordinated) {
         probe(shard, RLI_TO_MEMBER, member, "CLIENT", "PAUSE", "wrong", "WRITE");
-        probe_with(shard, RLI_TO_MEMBER, member, true, (const char *[]){"CLIENT", "UNPAUSE", NULL});
+        probe(shard, RLI_TO_MEMBER, member, "MULTI", THEN, "CLIENT", "UNPAUSE");
+    }
+}
+
+/* COORDINATED comes first, because it loses nothing even if the tool is killed. The tool's own pause replaces it only with the
+ * demotion, but has to do without that where it is the only way. */
+static void choose_method(struct shard *shard)
+{
+    char reason[sizeof shard->m.why];
+
+    if (!shard->survey.group.count || (shard->coordinated && coordination_would_end(shard)))
+        return;
+    int status = shard->m.status;
+    memcpy(reason, shard->m.why, sizeof reason);
+    shard->may_demote = demotion_is_permitted(shard);
+    if (shard->coordinated && !shard->may_demote) {
+        say("the tool cannot pause and demote the primary in place of COORDINATED: %s", shard->m.why);
+        shard_fail(shard, status, "%s", reason);
+        shard_object_why(&shard->m);
+    } else if (shard->coordinated) {
+        say("COORDINATED might not end, so the tool pauses and demotes the primary itself: %s", reason);
+        shard->coordinated = false;
+    } else if (!shard->may_demote) {
+        say("warning: the tool cannot demote the old primary, which can then lose writes of other programs: %s", shard->m.why);
     }
 }
 
 /* A pause also holds up the Sentinels' announcements, and their pings behind those, so it must end before they lose patience. */
 static void check_sentinels(struct shard *shard)
 {
-    char name[ADDRESS_TEXT];
-
     shard->coordinated = false;
     shard->pause_ms = LONGEST_PAUSE_MS;
     for (uint32_t i = 0; i < shard->m.url->host_count && !shard->sentinel.port; i++) { /* Without a leader, any will do. */
@@ -174,6 +238,7 @@ static void check_sentinels(struct shard *shard)
         probe(shard, RLI_TO_SENTINEL, &shard->sentinel, "SENTINEL", "FAILOVER", "");
         shard->coordinated = !ask(shard, RLI_TO_SENTINEL, &shard->sentinel, "SENTINEL", "FAILOVER", "", "COORDINATED") &&
                              strstr(shard->m.why, "No such");
+        choose_method(shard);
     }
     for (uint32_t i = 0; i < shard->m.url->host_count && !shard->coordinated; i++) {
         struct rli_primary sentinel = shard_sentinel(shard, i);
@@ -183,7 +248,7 @@ static void check_sentinels(struct shard *shard)
         int64_t down_after = number_of(shard, "down-after-milliseconds", 0);
         if (down_after < LEAST_DOWN_AFTER_MS)
             shard_object(shard, EXIT_CONFIG, "the Sentinel %s has down-after-milliseconds %lld, but the pause needs %d",
-                         address_text(&sentinel, name), (long long)down_after, LEAST_DOWN_AFTER_MS);
+                         name_of(&sentinel), (long long)down_after, LEAST_DOWN_AFTER_MS);
         else if (down_after - PAUSE_MARGIN_MS < shard->pause_ms)
             shard->pause_ms = down_after - PAUSE_MARGIN_MS;
     }
@@ -192,14 +257,12 @@ static void check_sentinels(struct shard *shard)
 /* A primary's INFO does not show this setting. CONFIG GET is optional. A session keeps no array of only two short texts. */
 static void check_read_only(struct shard *shard)
 {
-    char name[ADDRESS_TEXT];
-
-    if (!ask(shard, RLI_TO_MEMBER, shard_primary(shard), "CONFIG", "GET", "replica-*"))
+    if (!ask_primary(shard, "CONFIG", "GET", "replica-*"))
         return;
     const char *value = shard_field(shard, "replica-read-only", 0);
     if (value && strcmp(value, "no") == 0)
         shard_object(shard, EXIT_CONFIG, "%s would accept writes as a replica; set replica-read-only to yes",
-                     address_text(shard_primary(shard), name));
+                     name_of(shard_primary(shard)));
 }
 
 void check_permissions_and_settings(struct shard *shard, bool own_failover)
@@ -216,4 +279,32 @@ void check_permissions_and_settings(struct shard *shard, bool own_failover)
         if (shard->candidates[i] && *group->members[i].info.run_id)
             probe_member(shard, &group->members[i].address, own_failover);
     check_read_only(shard);
+}
+
+/* ---- The epoch ------------------------------------------------------------------------------- */
+
+/* The fourth field of a hello is the Sentinel's one counter for all services and attempts. */
+bool check_epoch(struct shard *shard)
+{
+    const int64_t until = now_ms() + HELLO_MS;
+    char epoch[20];
+    bool heard;
+
+    if (!shard_has_sentinels(shard) || !shard->survey.group.count)
+        return true;
+    shard->last.listen_ms = HELLO_MS;
+    do { /* A hello that comes together with the subscription breaks the connection. */
+        heard = ask_primary(shard, "SUBSCRIBE", "__sentinel__:hello");
+        shard_sleep_ms(heard ? 0 : 20);
+    } while (!heard && !shard->last.refused && now_ms() < until);
+    shard->last.listen_ms = 0;
+    if (heard && sscanf(shard_text(shard, 2), "%*[^,],%*[^,],%*[^,],%18[0-9]", epoch) != 1)
+        heard = shard_fail(shard, RL_BUSY, "a hello is malformed");
+    if (!heard)
+        shard_unchecked(shard, "whether the Sentinels have held another election since this service's last");
+    return !heard || strtoll(epoch, NULL, 10) <= shard->survey.group.epoch ||
+           shard_fail(shard, RL_BUSY,
+                      "the Sentinels have held another election since this service's last failover (epoch %s, not "
+                      "%lld), so its next one will have a grace period",
+                      epoch, (long long)shard->survey.group.epoch);
 }

@@ -19,20 +19,22 @@
 
 enum { PRE_STOP_LIMIT_S = 2, POST_START_LIMIT_S = 10 };
 
+#define TIME_IS_UP "redlatch: time is up; the server will have a grace period"
+static const char *volatile last_words;
+
 static void give_up(int number)
 {
-    static const char line[] = "redlatch: time is up; the server will have a grace period\n";
-
     (void)number;
     if (!say_nothing)
-        (void)!write(STDERR_FILENO, line, sizeof line - 1);
+        (void)!write(STDERR_FILENO, last_words, strlen(last_words));
     _exit(EXIT_UNAVAILABLE);
 }
 
-static void limit_time(unsigned seconds)
+static void limit_time(unsigned seconds, const char *line)
 {
     sigset_t set;
 
+    last_words = line;
     sigemptyset(&set);
     sigaddset(&set, SIGALRM);
     pthread_sigmask(SIG_UNBLOCK, &set, NULL);
@@ -88,7 +90,7 @@ int pre_stop_command(struct options *options)
     struct rli_maintenance m = {0};
     rl_client *client;
 
-    limit_time(PRE_STOP_LIMIT_S);
+    limit_time(PRE_STOP_LIMIT_S, TIME_IS_UP ", and " RLI_MAY_BE_PAUSED "\n");
     if (!read_operands("pre-stop", options, &m))
         return EXIT_USAGE;
     /* The file comes first, so that the server is not paused if it cannot be written. */
@@ -102,10 +104,12 @@ int pre_stop_command(struct options *options)
         code = say_file_error(options->state);
     } else if (!(code = servers_client(options, &client))) {
         m.state[0] = '\0';
+        defer_signals(true);
         code = maintenance_run(client, RLI_PRE_STOP, &m);
         if (pwrite(fd, m.state, strlen(m.state), 0) != (ssize_t)strlen(m.state))
             code = say_file_error(options->state);
         servers_close(client);
+        defer_signals(false);
     }
     close(fd);
     return code;
@@ -158,7 +162,7 @@ int post_start_command(struct options *options)
     struct rli_maintenance m = {0};
     rl_client *client;
 
-    limit_time(POST_START_LIMIT_S);
+    limit_time(POST_START_LIMIT_S, TIME_IS_UP "\n");
     if (!read_operands("post-start", options, &m))
         return EXIT_USAGE;
     take_state(options->state, m.state);

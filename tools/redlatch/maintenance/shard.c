@@ -6,17 +6,27 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-bool shard_ask(struct shard *shard, enum rli_addressee to, const struct rli_primary *address, bool only_queue,
-               const char *const *words)
+bool shard_ask(struct shard *shard, enum rli_addressee to, const struct rli_primary *address, const char *const *words)
 {
     shard->last.to = to;
     shard->last.address = address;
     shard->last.words = words;
-    shard->last.only_queue = only_queue;
     return shard->m.exchange(&shard->m, &shard->last);
+}
+
+const char *shard_text(const struct shard *shard, uint32_t index)
+{
+    const char *text = shard->last.texts;
+
+    if (index >= shard->last.count)
+        return "";
+    while (index--)
+        text += strlen(text) + 1;
+    return text;
 }
 
 const char *shard_field(const struct shard *shard, const char *name, uint32_t n)
@@ -62,7 +72,63 @@ void shard_object(struct shard *shard, int status, const char *format, ...)
 
 void shard_object_why(struct rli_maintenance *m)
 {
-    shard_object((struct shard *)m, m->status == RL_E_AUTH ? EXIT_REFUSED : EXIT_UNAVAILABLE, "%s", m->why);
+    int status = m->status == RL_E_AUTH ? EXIT_REFUSED : m->status == RL_E_INVALID ? EXIT_CONFIG : EXIT_UNAVAILABLE;
+
+    shard_object((struct shard *)m, status, "%s", m->why);
+}
+
+void shard_unchecked(struct shard *shard, const char *subject)
+{
+    size_t length = strlen(shard->unchecked);
+
+    if (strstr(shard->unchecked, subject))
+        return;
+    snprintf(shard->unchecked + length, sizeof shard->unchecked - length, "%s", subject);
+    say("could not check %s: %s", subject, shard->m.why);
+}
+
+bool shard_fail(struct shard *shard, int status, const char *format, ...)
+{
+    va_list values;
+
+    va_start(values, format);
+    vsnprintf(shard->m.why, sizeof shard->m.why, format, values);
+    va_end(values);
+    shard->m.status = status;
+    return false;
+}
+
+/* The offset of a replica that somebody has promoted goes on rising, in another history. */
+static bool read_offset(struct shard *shard, const struct rli_primary *member, int64_t *ret)
+{
+    if (!ask(shard, RLI_TO_MEMBER, member, "INFO", "replication"))
+        return false;
+    *ret = strtoll(shard_info(shard, "master_repl_offset"), NULL, 10);
+    if (strncmp(shard_info(shard, "master_replid"), shard->survey.group.replid, RLI_ID - 1) == 0)
+        return true;
+    shard->history_changed = true;
+    return shard_fail(shard, RL_BUSY, "the replication id of %s has just changed", name_of(member));
+}
+
+bool shard_await_replicas(struct shard *shard, const struct rli_member *only, int64_t until)
+{
+    const struct rli_member *members = shard->survey.group.members;
+    int64_t end, offset;
+
+    if (!read_offset(shard, shard_primary(shard), &end))
+        return false;
+    for (uint32_t i = 1; i < shard->survey.group.count; i++) {
+        while (only ? only == &members[i] : shard->candidates[i]) {
+            if (!read_offset(shard, &members[i].address, &offset))
+                return false;
+            if (offset >= end)
+                break;
+            if (now_ms() >= until)
+                return shard_fail(shard, RL_BUSY, "%s lags by %lld bytes", name_of(&members[i].address), (long long)(end - offset));
+            shard_sleep_ms(20);
+        }
+    }
+    return true;
 }
 
 struct rli_primary shard_sentinel(const struct shard *shard, uint32_t index)
@@ -78,14 +144,6 @@ const char *address_text(const struct rli_primary *address, char ret[ADDRESS_TEX
 {
     snprintf(ret, ADDRESS_TEXT, strchr(address->host, ':') ? "[%s]:%u" : "%s:%u", address->host, address->port);
     return ret;
-}
-
-int64_t shard_now_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 void shard_sleep_ms(int64_t ms)

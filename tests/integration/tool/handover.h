@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+/* handover.h - what the tests of `handover` share: a Sentinel service or a cluster, and the users of the manual. */
+#ifndef RLT_HANDOVER_H
+#define RLT_HANDOVER_H
+
+#include "deployment.h"
+#include "maintenance.h"
+
+static ts_deployment *d;
+static ts_server *primary, *replica, *third; /* These are the servers of the shard that has SLOT. */
+
+static inline bool is_valkey_9(void)
+{
+    return ts_server_is_valkey(server) && strtol(ts_info(server, "valkey_version"), NULL, 10) >= 9;
+}
+
+static inline bool is_connected_to_its_peers(void *sentinel)
+{
+    const redisReply *peers = ts_reply(sentinel, "SENTINEL SENTINELS " TS_SERVICE);
+
+    for (size_t i = 0; i < peers->elements; i++)
+        for (size_t j = 0; j + 1 < peers->element[i]->elements; j += 2)
+            if (strcmp(peers->element[i]->element[j]->str, "flags") == 0 &&
+                strcmp(peers->element[i]->element[j + 1]->str, "sentinel") != 0)
+                return false;
+    return true;
+}
+
+static inline void deploy(bool cluster, ts_deployment_options options)
+{
+    ts_time_limit(120);
+    d = cluster ? ts_cluster_start(&options) : ts_sentinel_start(&options);
+    primary = ts_primary_at(d, SLOT);
+    replica = ts_replica_of(d, primary, 0);
+    third = ts_replica_of(d, primary, 1);
+    use_servers(d->url);
+    ts_await_replicas(d, primary);
+    /* For a coordinated failover, a Sentinel asks for votes only once. It reaches a peer that started after it a second later. */
+    for (int i = 0; !cluster && is_valkey_9() && i < d->options.sentinels; i++)
+        ts_check(ts_eventually(SOON, is_connected_to_its_peers, ts_sentinel_at(d, i)), "Sentinel %d has not reached its peers", i);
+}
+
+#define sentinel(...) deploy(false, (ts_deployment_options){__VA_ARGS__})
+#define cluster(...) deploy(true, (ts_deployment_options){__VA_ARGS__})
+
+static inline void cut_off(const ts_server *one, const ts_server *other)
+{
+    ts_cut(d, ts_host(d, one), ts_host(d, other));
+}
+
+static inline bool is_primary(void *member)
+{
+    return strcmp(ts_info(member, "role"), "master") == 0;
+}
+
+static inline const char *address_of(const ts_server *member)
+{
+    static char text[32];
+
+    snprintf(text, sizeof text, "127.0.0.1:%d", ts_member_of(d, member)->port);
+    return text;
+}
+
+/* Returns the first line of a page of the manual that has the text, from there on. */
+static inline const char *documented(const char *page, const char *text)
+{
+    static char line[1024];
+    FILE *file = fopen(page, "re");
+
+    ts_check(file, "there is no %s", page);
+    do
+        ts_check(fgets(line, sizeof line, file), "%s has no %s", page, text);
+    while (!strstr(line, text));
+    fclose(file);
+    line[strcspn(line, "\n")] = '\0';
+    return strstr(line, text);
+}
+
+#define SERVERS_PAGE PACKAGING "/../docs/servers.md"
+#define OPERATIONS_PAGE PACKAGING "/../docs/operations.md"
+
+static inline void create_user(ts_server *member, const char *name, const char *start_of_line)
+{
+    char command[1024];
+
+    snprintf(command, sizeof command, "ACL SETUSER %s%s", name,
+             strchr(documented(SERVERS_PAGE, start_of_line) + strlen("ACL SETUSER "), ' '));
+    const char *reply = ts_command(member, command); // NOLINT(clang-diagnostic-format-security): the line has no percent sign
+    ts_check(strcmp(reply, "OK") == 0, "%s: %s", command, reply);
+}
+
+/* Creates the documented maintenance users, and returns their URL. */
+static inline const char *maintenance_url(void)
+{
+    static char url[1024];
+    const char *hosts = strchr(d->url, '@') ? strchr(d->url, '@') + 1 : strstr(d->url, "//") + 2;
+
+    for (int i = 0; i < d->count; i++) {
+        create_user(d->members[i].server, "maintenance", d->members[i].sentinel ? "ACL SETUSER poll on" : "ACL SETUSER locks on");
+        create_user(d->members[i].server, "maintenance",
+                    d->members[i].sentinel ? "ACL SETUSER maintenance +sentinel" : "ACL SETUSER maintenance +multi");
+    }
+    snprintf(url, sizeof url, "redis+%s://maintenance:CHANGE-THIS@%.*s%s", d->cluster ? "cluster" : "sentinel",
+             (int)strcspn(hosts, "?"), hosts, d->cluster ? "" : "?sentinel_username=maintenance&sentinel_password=CHANGE-THAT");
+    return url;
+}
+
+static inline bool has_subcommand_acls(void)
+{
+    return strtol(ts_info(server, "redis_version"), NULL, 10) >= 7;
+}
+
+static inline void expect_output(int status, const char *text)
+{
+    ts_check(output_end == status && strstr(output, text), "status %d: %s", output_end, output);
+}
+
+/* Takes one lock after another for an hour until the tool has ended and locking has resumed, and returns the longest time without a
+ * grant. Then none of those locks may be free. It returns -1 if the tool has failed. */
+static inline int64_t lock_throughout(struct tool *tool)
+{
+    int64_t last = ts_mono_ms(), longest = 0;
+    static int attempts;
+    int count = 0, after_end = 0, granted[4096];
+    siginfo_t ended = {0};
+    char name[32];
+
+    for (; after_end < 3 && count < 4096 && ts_mono_ms() - last < SOON; ts_sleep_ms(50)) {
+        ts_equal(waitid(P_PID, (id_t)tool->child.pid, &ended, WEXITED | WNOHANG | WNOWAIT), 0);
+        if (ended.si_pid && ended.si_status)
+            return -1;
+        snprintf(name, sizeof name, "{b}%d", ++attempts);
+        if (run_with((const char *[]){client_tool(), "lock", "-n", "--ttl", "1h", name, NULL}) != 0)
+            continue;
+        granted[count++] = attempts;
+        after_end += ended.si_pid != 0;
+        longest = ts_mono_ms() - last > longest ? ts_mono_ms() - last : longest;
+        last = ts_mono_ms();
+    }
+    ts_in_time(after_end == 3 || ts_mono_ms() - last < 4000, "locking has not resumed in time"); /* A pause may have run out. */
+    await_text(tool, "the grace period was skipped");
+    ts_equal(after_end, 3);
+    for (int i = 0; i < count; i++) {
+        snprintf(name, sizeof name, "{b}%d", granted[i]);
+        expect_refusal(name);
+    }
+    return longest;
+}
+
+static inline int64_t calls_of(ts_server *member, const char *command)
+{
+    char field[64];
+
+    snprintf(field, sizeof field, "cmdstat_%s:calls=", command);
+    const char *found = strstr(ts_command(member, "INFO commandstats"), field);
+    return found ? strtoll(found + strlen(field), NULL, 10) : 0;
+}
+
+#define own_handover(...) output_with("handover", "--node-timeout", "5s", __VA_ARGS__)
+
+static inline bool was_paused(void *member)
+{
+    return calls_of(member, "client|pause") >= 2; /* The first call is a probe. */
+}
+
+static inline int skip_old_servers(void **state)
+{
+    start_server(state);
+    if (!can_pause_writes(server))
+        ts_skip_program("the server cannot pause only writes");
+    return 0;
+}
+
+#endif

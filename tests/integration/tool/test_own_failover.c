@@ -1,0 +1,624 @@
+/* SPDX-License-Identifier: MIT */
+/* test_own_failover.c - the failovers that `handover` performs do no harm to an application on the same servers, and --check foresees
+ * those that would.
+ *
+ * usage: test_tool_own_failover [--ten]     --ten makes ten handovers in a row instead, and prints their pauses. */
+#include "application.h"
+#include "handover.h"
+
+#define start_handover(...) start("handover", "--node-timeout", "5s", __VA_ARGS__)
+
+static int first_write;
+
+static void begin_writing(void)
+{
+    start_application((ts_server *[]){primary, replica, third, NULL});
+    first_write = await_application(primary);
+}
+
+/* Reads all that the tool says into `output`. */
+static void await_end(struct tool *tool)
+{
+    ssize_t n;
+
+    while ((n = read(tool->child.in, tool->text + tool->length, sizeof tool->text - 1 - tool->length)) > 0)
+        tool->length += (size_t)n;
+    snprintf(output, sizeof output, "%.*s", (int)tool->length, tool->text);
+    output_end = end_of(tool);
+}
+
+/* The successor becomes `primary`. */
+static void expect_nothing_lost(int status)
+{
+    ts_server *old = primary;
+
+    expect_output(status, "nothing was lost");
+    ts_check(!strstr(output, "warning"), "%s", output);
+    primary = ts_await_new_primary(d, old, SLOT);
+    ts_equal(lost_writes(primary, first_write), 0);
+    ts_check(!is_primary(old), "the old primary is still one");
+    replica = old;
+    expect_no_grace_period();
+}
+
+static void hand_over(void)
+{
+    own_handover("--from", address_of(primary));
+    expect_nothing_lost(0);
+}
+
+static void need_a_pause(void)
+{
+    if (is_valkey_9() || !has_subcommand_acls())
+        skip();
+}
+
+static void use_maintenance_user(void)
+{
+    setenv("REDLATCH_URLS", maintenance_url(), 1); // NOLINT(concurrency-mt-unsafe): no other thread reads the environment
+}
+
+/* This is the user that the manual of 0.5 describes. */
+static void use_user_of_0_5(void)
+{
+    use_maintenance_user();
+    for (int i = 0; i < d->count; i++)
+        if (!d->members[i].sentinel)
+            ts_ok(d->members[i].server,
+                  "ACL SETUSER maintenance -replicaof -config -client|list -acl resetchannels &rl:redlatch-wake:*");
+}
+
+/* ---- The demotion ---------------------------------------------------------------------------- */
+
+/* The old primary pings the second replica after the promotion, so a demotion before M6's reading would make it resynchronize. */
+static void the_old_primary_is_demoted_after_the_reading(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 2, .args = (const char *[]){"--repl-ping-replica-period", "1", NULL});
+    use_maintenance_user();
+    begin_writing();
+    ts_server *old = primary;
+    struct tool tool = start_handover("--");
+    int64_t unnamed_at = ts_mono_ms();
+    for (int64_t end = unnamed_at + SOON; is_primary(old) && !ts_is_past(end); ts_sleep_ms(10)) {
+        int64_t now = ts_mono_ms();
+        unnamed_at = ts_primary_at(d, SLOT) == old ? now : unnamed_at;
+    }
+    ts_check(ts_mono_ms() - unnamed_at >= 1000, "the demotion has come before the reading");
+    await_end(&tool);
+    check_output("may restart as a primary"); /* These servers have no configuration file. */
+    expect_nothing_lost(0);
+    ts_equal(calls_of(old, "config|rewrite"), 1);
+    ts_equal(calls_of(old, "client|kill") >= 2, true);
+    ts_equal(calls_of(old, "client|unpause"), 1);
+}
+
+static void a_successor_that_needs_a_replica_gets_one(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .args = (const char *[]){"--min-replicas-to-write", "1", NULL});
+    begin_writing();
+    hand_over();
+}
+
+static void the_demotion_does_not_wait_for_a_clock(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .detection_ms = 7000, .skew_ms = 36, .skewed_member = 1); /* The wait is 7 s. */
+    begin_writing();
+    hand_over();
+}
+
+/* No canary can be written on the successor, so the tool waits for longer than its pause. */
+static void the_demotion_comes_before_the_pause_ends(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1, .detection_ms = 5000);
+    ts_ok(replica, "CONFIG SET maxmemory 1");
+    own_handover("--");
+    expect_output(1, "no canary could be written");
+    ts_check(!is_primary(primary), "there was no demotion: %s", output);
+    ts_in_time(!strstr(output, "warning"), "%s", output);
+}
+
+static void a_signal_waits_for_the_demotion(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1);
+    begin_writing();
+    struct tool tool = start_handover("--");
+    ts_check(ts_eventually(SOON, was_paused, primary), "there is no pause");
+    kill(tool.child.pid, SIGTERM);
+    await_end(&tool);
+    ts_in_time(output_end != 0, "the signal came too late");
+    expect_nothing_lost(-SIGTERM);
+}
+
+static void without_the_permissions_the_pause_runs_out(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1);
+    use_user_of_0_5();
+    own_handover("--check");
+    expect_output(0, "warning: the tool cannot demote");
+    check_output("could not check whether the Sentinels have held another election");
+    own_handover("--");
+    expect_output(0, "no lock was lost");
+    check_output("warning: the tool cannot demote");
+    check_output("Do not lift the pause");
+    ts_check(was_paused(primary), "there was no pause");
+    ts_equal(calls_of(primary, "client|unpause"), 0);
+}
+
+/* Returns with the tool stopped between the promotion and the demotion. */
+static struct tool stop_after_the_promotion(int64_t detection_ms)
+{
+    need_a_pause();
+    sentinel(.replicas = 1, .detection_ms = detection_ms);
+    struct tool tool = start_handover("--");
+    ts_check(ts_eventually(SOON, is_primary, replica), "there is no promotion");
+    kill(tool.child.pid, SIGSTOP);
+    ts_await_new_primary(d, primary, SLOT);
+    ts_in_time(is_primary(primary), "the tool was stopped too late");
+    return tool;
+}
+
+static void a_late_demotion_is_reported(void **state)
+{
+    struct tool tool = stop_after_the_promotion(5000);
+    (void)state;
+
+    ts_ok(primary, "DEL unused"); /* This returns when the pause is over. */
+    kill(tool.child.pid, SIGCONT);
+    await_end(&tool);
+    check_output("ended before its demotion");
+    ts_check(!strstr(output, "nothing was lost") && !is_primary(primary), "%s", output);
+}
+
+static void expect_no_demotion(struct tool *tool)
+{
+    int64_t calls = calls_of(primary, "replicaof"); /* The Sentinels send SLAVEOF. */
+
+    kill(tool->child.pid, SIGCONT);
+    await_end(tool);
+    ts_equal(output_end, 1);
+    ts_equal(calls_of(primary, "replicaof"), calls);
+    if (is_primary(primary)) {
+        check_output("has restarted, or is no promoted replica");
+        check_output("Do not lift the pause");
+        ts_equal(calls_of(primary, "client|unpause"), 0);
+    }
+}
+
+static void no_demotion_if_the_successor_is_a_replica_again(void **state)
+{
+    struct tool tool = stop_after_the_promotion(0);
+    (void)state;
+
+    ts_ok(replica, "REPLICAOF 127.0.0.1 %d", ts_server_port(primary));
+    expect_no_demotion(&tool);
+}
+
+static void no_demotion_if_the_successor_has_restarted(void **state)
+{
+    struct tool tool = stop_after_the_promotion(0);
+    (void)state;
+
+    ts_server_kill(replica);
+    ts_server_restart(replica);
+    expect_no_demotion(&tool);
+}
+
+/* ---- The Sentinels --------------------------------------------------------------------------- */
+
+static bool is_in_tilt(void *source)
+{
+    return strstr(ts_ok(source, "INFO sentinel"), "sentinel_tilt:1");
+}
+
+static void a_sentinel_in_tilt_mode_does_not_lead(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    ts_server_pause(ts_sentinel_at(d, 0));
+    ts_sleep_ms(2200); /* A gap of 2 s between its ticks starts that mode. */
+    ts_server_resume(ts_sentinel_at(d, 0));
+    ts_check(ts_eventually(SOON, is_in_tilt, ts_sentinel_at(d, 0)), "there is no TILT mode");
+    begin_writing();
+    hand_over();
+}
+
+static void a_replica_with_two_addresses_is_refused(void **state)
+{
+    char line[80];
+    (void)state;
+
+    sentinel(.replicas = 1, .routed = true);
+    snprintf(line, sizeof line, "sentinel known-replica " TS_SERVICE " 127.0.0.1 %d\n", ts_server_port(replica));
+    ts_recreate_sentinel(d, 0, primary, line);
+    own_handover("--");
+    expect_output(78, "also as");
+    ts_check(!is_primary(replica) && !was_paused(primary), "something was changed");
+}
+
+static bool takes_a_replica_for_a_primary(ts_server *source)
+{
+    return strstr(ts_ok(source, "SENTINEL REPLICAS " TS_SERVICE), "role-reported\nmaster");
+}
+
+/* Such a Sentinel would undo that server's promotion. */
+static void the_sentinels_must_have_seen_the_last_demotion(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    begin_writing();
+    hand_over();
+    own_handover("--check");
+    expect_output(0, "would work");
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_check(!takes_a_replica_for_a_primary(ts_sentinel_at(d, i)), "Sentinel %d has an old view", i);
+}
+
+static void another_election_is_foreseen(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    for (int i = 0; i < d->options.sentinels; i++) { /* This is the hello of a peer that has held one. */
+        const ts_member *peer = ts_member_of(d, ts_sentinel_at(d, (i + 1) % d->options.sentinels));
+        ts_ok(ts_sentinel_at(d, i), "PUBLISH __sentinel__:hello 127.0.0.1,%d,%s,1," TS_SERVICE ",127.0.0.1,%d,0", peer->port,
+              peer->id, ts_server_port(primary));
+    }
+    if (has_subcommand_acls())
+        use_maintenance_user();
+    begin_writing();
+    own_handover("--check");
+    expect_output(69, "have held another election");
+    own_handover("--");
+    expect_output(1, "warning: the Sentinels have held another election");
+    ts_equal(lost_writes(replica, first_write), 0);
+    expect_grace_period();
+}
+
+static void check_foresees_a_lagging_replica(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1, .routed = true);
+    begin_writing();
+    cut_off(primary, replica);
+    own_handover("--check");
+    expect_output(69, "lags by");
+    ts_check(!was_paused(primary), "there was a pause");
+}
+
+static struct tool start_waiting_run(const char *gate)
+{
+    struct tool tool = start_handover("--", "sh", "-c", "echo started; until [ -e \"$0\" ]; do sleep 0.05; done", gate);
+
+    await_text(&tool, "started");
+    return tool;
+}
+
+static bool has_run_a_script(void *member)
+{
+    return calls_of(member, "eval") > 0;
+}
+
+/* The second run replaces the marker of the first, which then finishes first. */
+static void two_runs_at_once_both_tell_the_truth(void **state)
+{
+    char gates[2][PATH_MAX];
+    struct tool runs[2];
+    (void)state;
+
+    sentinel(.replicas = 1);
+    for (int i = 0; i < 2; i++) {
+        snprintf(gates[i], sizeof gates[i], "%s/gate%d", ts_server_dir(primary), i);
+        runs[i] = start_waiting_run(gates[i]);
+    }
+    ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
+    ts_failover(d, primary);
+    expect_refusal("{b}first-client"); /* It writes the new canary, so the next script is the first run's attempt to restore. */
+    ts_ok(replica, "CONFIG RESETSTAT");
+    ts_equal(mkdir(gates[0], 0700), 0);
+    ts_check(ts_eventually(SOON, has_run_a_script, replica), "the first run does not finish");
+    ts_equal(mkdir(gates[1], 0700), 0);
+    for (int i = 0; i < 2; i++) {
+        await_end(&runs[i]);
+        expect_output(0, "no lock was lost, so the grace period was skipped");
+    }
+    expect_no_grace_period();
+}
+
+/* ---- COORDINATED ----------------------------------------------------------------------------- */
+
+static void deploy_coordinating(bool routed)
+{
+    if (!is_valkey_9())
+        skip();
+    sentinel(.replicas = 1, .routed = routed);
+    begin_writing();
+}
+
+static void coordinated_is_the_first_choice(void **state)
+{
+    (void)state;
+    deploy_coordinating(false);
+    use_user_of_0_5();
+    own_handover("--");
+    check_output("could not check whether the Sentinels' own user");
+    expect_nothing_lost(0);
+    ts_equal(calls_of(replica, "failover"), 1);
+}
+
+static bool lists_a_name(void *member)
+{
+    return strstr(ts_ok(member, "INFO replication"), "ip=localhost");
+}
+
+static void coordinated_needs_one_spelling(void **state)
+{
+    (void)state;
+    deploy_coordinating(false);
+    ts_ok(replica, "CONFIG SET replica-announce-ip localhost");
+    ts_ok(replica, "CLIENT KILL TYPE master");
+    ts_check(ts_eventually(SOON, lists_a_name, primary), "the replica has not reconnected");
+    use_user_of_0_5();
+    own_handover("--");
+    expect_output(78, "under that address");
+    setenv("REDLATCH_URLS", d->url, 1); // NOLINT(concurrency-mt-unsafe)
+    hand_over();
+    ts_equal(calls_of(replica, "failover"), 0);
+}
+
+static void coordinated_needs_the_sentinels_permissions(void **state)
+{
+    (void)state;
+    deploy_coordinating(false);
+    use_maintenance_user();
+    ts_ok(primary, "ACL SETUSER default -failover");
+    own_handover("--");
+    check_output("the Sentinels' own user lacks a permission");
+    expect_nothing_lost(0);
+}
+
+static void coordinated_needs_a_replica_that_keeps_up(void **state)
+{
+    (void)state;
+    deploy_coordinating(true);
+    cut_off(primary, replica);
+    own_handover("--");
+    expect_output(69, "lags by");
+    ts_equal(calls_of(primary, "failover"), 0);
+    ts_equal(lost_writes(primary, first_write), 0);
+}
+
+/* The tool may not look, and the Sentinel's transaction is refused. */
+static void a_coordinated_failover_that_hangs_is_reported(void **state)
+{
+    (void)state;
+    deploy_coordinating(false);
+    use_user_of_0_5();
+    ts_ok(primary, "ACL SETUSER default -failover");
+    own_handover("--");
+    expect_output(1, "in its failover, for up to 4 s");
+}
+
+/* ---- A cluster ------------------------------------------------------------------------------- */
+
+static bool was_asked_repeatedly(void *member)
+{
+    return calls_of(member, "cluster|nodes") >= 3;
+}
+
+/* The other primaries do not learn that the old primary has become a replica. */
+static void a_second_handover_waits_for_the_voters(void **state)
+{
+    (void)state;
+    if (!has_subcommand_acls()) /* It does not count subcommands either. */
+        skip();
+    cluster(.replicas = 1, .routed = true);
+    ts_server *voter = ts_primary_at(d, TS_SLOTS - 1);
+    begin_writing();
+    ts_cut(d, ts_host(d, primary), ~(ts_host(d, primary) | ts_host(d, replica) | TS_CLIENTS));
+    hand_over();
+    ts_ok(voter, "CONFIG RESETSTAT");
+    struct tool tool = start_handover("--from", address_of(primary));
+    ts_check(ts_eventually(SOON, was_asked_repeatedly, voter), "the tool does not wait");
+    ts_heal(d);
+    await_end(&tool);
+    expect_nothing_lost(0);
+}
+
+static void expect_too_soon(void)
+{
+    own_handover("--from", address_of(primary));
+    if (is_valkey_9()) {
+        expect_nothing_lost(0);
+        return;
+    }
+    expect_output(69, "so soon after the last election");
+    check_output("nothing was changed");
+}
+
+static void a_replica_is_not_asked_for_two_elections_in_a_row(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1);
+    if (has_subcommand_acls())
+        use_maintenance_user();
+    begin_writing();
+    hand_over();
+    hand_over();
+    expect_too_soon();
+    const char *wait = strstr(output, "try again in ");
+    ts_check(is_valkey_9() || strtol(wait + strlen("try again in "), NULL, 10) > 2L * 60 + 2, "it is not four node timeouts: %s",
+             output);
+}
+
+/* Does every server of the shard list this replica, and no other, with the flag? */
+static bool is_last_resort(void *flagged)
+{
+    for (int i = 0; i < d->count; i += d->options.shards) {
+        const char *nodes = ts_ok(d->members[i].server, "CLUSTER NODES"), *flag = strstr(nodes, "nofailover"), *line = flag;
+
+        while (line && line > nodes && line[-1] != '\n')
+            line--;
+        if (!flag || strstr(flag + 1, "nofailover") || strncmp(line, ts_member_of(d, flagged)->id, 40) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* The third handover would go to a replica that has had no election. */
+static void a_primary_is_not_replaced_twice_in_a_row(void **state)
+{
+    (void)state;
+    cluster(.replicas = 2);
+    ts_server *first = replica, *second = third;
+    begin_writing();
+    ts_ok(second, "CONFIG SET cluster-replica-no-failover yes");
+    ts_check(ts_eventually(SOON, is_last_resort, second), "the flag has not spread");
+    hand_over();
+    hand_over();
+    ts_ok(first, "CONFIG SET cluster-replica-no-failover yes");
+    ts_ok(second, "CONFIG SET cluster-replica-no-failover no");
+    ts_check(ts_eventually(SOON, is_last_resort, first), "the flags have not spread");
+    expect_too_soon();
+}
+
+static bool was_surveyed_again(void *member)
+{
+    return calls_of(member, "cluster|nodes") >= 8;
+}
+
+/* The second replica does not learn of the first failover, so the new primary does not list it as its own. */
+static void a_second_handover_waits_for_the_other_replica(void **state)
+{
+    (void)state;
+    if (!has_subcommand_acls())
+        skip();
+    cluster(.replicas = 2);
+    begin_writing();
+    ts_server_pause(third);
+    ts_server *old = primary;
+    primary = ts_failover(d, old);
+    expect_grace_period();
+    ts_check(ts_eventually(SOON, vouches, NULL), "%s", output);
+    ts_ok(primary, "CONFIG RESETSTAT");
+    struct tool tool = start_handover("--from", address_of(primary));
+    ts_check(ts_eventually(SOON, was_surveyed_again, primary), "the tool does not wait");
+    ts_server_resume(third);
+    await_end(&tool);
+    expect_nothing_lost(0);
+}
+
+static void a_lagging_replica_is_not_asked(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1, .routed = true);
+    begin_writing();
+    cut_off(primary, replica);
+    own_handover("--from", address_of(primary));
+    expect_output(69, "lags by");
+}
+
+static void cluster_nodes_may_be_long(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1);
+    const char *source = ts_member_of(d, ts_primary_at(d, TS_SLOTS - 1))->id;
+    for (int slot = TS_SLOTS - 1400; slot < TS_SLOTS; slot++)
+        ts_ok(primary, "CLUSTER SETSLOT %d IMPORTING %s", slot, source);
+    ts_check(ts_reply(primary, "CLUSTER NODES")->len > 65536, "the reply is short");
+    begin_writing();
+    hand_over();
+}
+
+/* ---- Ten in a row ---------------------------------------------------------------------------- */
+
+static void ten_in_a_row(void)
+{
+    int64_t longest = 0, shortest = INT64_MAX;
+    struct witnesses witnesses;
+    int refused = 0;
+
+    ts_time_limit(500);
+    start_witnesses(&witnesses);
+    begin_writing();
+    for (int done = 0; done < 10;) {
+        struct tool tool = start("handover", "--from", address_of(primary));
+        int64_t pause = lock_throughout(&tool);
+
+        await_end(&tool);
+        if (output_end == 69) {
+            expect_output(69, "so soon after the last election");
+            refused++;
+            ts_sleep_ms(1000 * strtol(strstr(output, "try again in ") + strlen("try again in "), NULL, 10));
+            continue;
+        }
+        expect_nothing_lost(0);
+        longest = pause > longest ? pause : longest;
+        shortest = pause < shortest ? pause : shortest;
+        done++;
+    }
+    check_witnesses(&witnesses);
+    printf("%s: 10 handovers and %d refusals; locking paused for %lld to %lld ms, and %d writes for %lld ms at most\n",
+           d->cluster ? "cluster" : "Sentinel", refused, (long long)shortest, (long long)longest, (int)application.acknowledgements,
+           (long long)application.longest_gap_ms);
+}
+
+static void ten_behind_sentinel(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 2, .detection_ms = 30000);
+    ten_in_a_row();
+}
+
+static void ten_in_a_cluster(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1, .detection_ms = 5000);
+    ten_in_a_row();
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest ten[] = {ts_test(ten_behind_sentinel), ts_test(ten_in_a_cluster)};
+    const struct CMUnitTest tests[] = {
+        ts_test(the_old_primary_is_demoted_after_the_reading),
+        ts_test(a_successor_that_needs_a_replica_gets_one),
+        ts_test(the_demotion_does_not_wait_for_a_clock),
+        ts_test(the_demotion_comes_before_the_pause_ends),
+        ts_test(a_signal_waits_for_the_demotion),
+        ts_test(without_the_permissions_the_pause_runs_out),
+        ts_test(a_late_demotion_is_reported),
+        ts_test(no_demotion_if_the_successor_is_a_replica_again),
+        ts_test(no_demotion_if_the_successor_has_restarted),
+        ts_test(a_sentinel_in_tilt_mode_does_not_lead),
+        ts_test(a_replica_with_two_addresses_is_refused),
+        ts_test(the_sentinels_must_have_seen_the_last_demotion),
+        ts_test(another_election_is_foreseen),
+        ts_test(check_foresees_a_lagging_replica),
+        ts_test(two_runs_at_once_both_tell_the_truth),
+        ts_test(coordinated_is_the_first_choice),
+        ts_test(coordinated_needs_one_spelling),
+        ts_test(coordinated_needs_the_sentinels_permissions),
+        ts_test(coordinated_needs_a_replica_that_keeps_up),
+        ts_test(a_coordinated_failover_that_hangs_is_reported),
+        ts_test(a_second_handover_waits_for_the_voters),
+        ts_test(a_replica_is_not_asked_for_two_elections_in_a_row),
+        ts_test(a_primary_is_not_replaced_twice_in_a_row),
+        ts_test(a_second_handover_waits_for_the_other_replica),
+        ts_test(a_lagging_replica_is_not_asked),
+        ts_test(cluster_nodes_may_be_long),
+    };
+
+    ts_need_server();
+    if (argc > 1 && strcmp(argv[1], "--ten") == 0)
+        return ts_run_spread(2, "own_failover", ten, 2, skip_old_servers, stop_server);
+    return ts_run_spread(16, "own_failover", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/* demotion.h - makes sure that the old primary of the tool's own failover acknowledges no more writes, or says that it may. */
+#ifndef TOOL_DEMOTION_H
+#define TOOL_DEMOTION_H
+
+#include "shard.h"
+
+/* Has the tool the permissions for it? Otherwise the reason is in m->why. */
+bool demotion_is_permitted(struct shard *shard);
+/* These are `cannot_wait` and `demote` of struct rli_maintenance. */
+bool demotion_cannot_wait(struct rli_maintenance *m, const struct rli_primary *successor);
+bool demotion_run(struct rli_maintenance *m, struct rli_primary successor);
+/* Says in which state the old primary is left, unless it became a replica in time. */
+void demotion_report(struct shard *shard);
+
+#endif
