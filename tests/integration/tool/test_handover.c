@@ -759,7 +759,8 @@ static void upgrade_by_recipe(const char *text)
     start_witnesses(&witnesses);
     struct tool tool = start_recipe(text, primary);
     int64_t pause = lock_throughout(&tool);
-    await_text(&tool, "the grace period was skipped");
+    await_text(&tool, "nothing was lost, so the grace period was skipped");
+    ts_check(!strstr(tool.text, "could not check"), "the manual's user lacks a permission: %s", tool.text);
     ts_equal(end_of(&tool), 0);
     printf("locking paused for %lld ms\n", (long long)pause);
     ts_check(ts_primary_at(d, SLOT) != primary, "there was no failover");
@@ -1008,7 +1009,7 @@ static void expect_the_pause_to_outlast(void (*event)(void))
     int64_t begun = ts_mono_ms();
     event();
     ts_took(ts_mono_ms() - begun, 0, 1500);
-    await_text(&handover, "stays paused");
+    await_text(&handover, "a failover may be under way, so the primary stays paused");
     ts_equal(end_of(&handover), 1);
     ts_check(!is_primary(primary) || calls_of(primary, "client|unpause") == 0, "the pause of a primary was lifted");
 }

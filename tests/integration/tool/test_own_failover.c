@@ -53,19 +53,25 @@ static void need_a_pause(void)
         skip();
 }
 
-static void use_maintenance_user(void)
+static void use_user(const char *permissions)
 {
-    setenv("REDLATCH_URLS", maintenance_url(), 1); // NOLINT(concurrency-mt-unsafe): no other thread reads the environment
-}
+    char command[512], url[sizeof d->url + 16];
 
-/* This is the user that the manual of 0.5 describes. */
-static void use_user_of_0_5(void)
-{
-    use_maintenance_user();
+    snprintf(command, sizeof command, "ACL SETUSER tool on >secret %s", permissions);
     for (int i = 0; i < d->count; i++)
         if (!d->members[i].sentinel)
-            ts_ok(d->members[i].server,
-                  "ACL SETUSER maintenance -replicaof -config -client|list -acl resetchannels &rl:redlatch-wake:*");
+            ts_ok(d->members[i].server, command); // NOLINT(clang-diagnostic-format-security): it has no percent sign
+    snprintf(url, sizeof url, "redis+sentinel://tool:secret@%s", strstr(d->url, "//") + 2);
+    setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe): no other thread reads the environment
+}
+
+/* This is the maintenance user of the manual of 0.5. */
+static void use_user_of_0_5(void)
+{
+    use_user("~rl:* ~{rl:* resetchannels &rl:redlatch-wake:* -@all +set +get +del +pttl +pexpire +eval +evalsha +script|load "
+             "+client|setname +client|info +client|kill +info +exists +time +zadd +zcard +zrank +zrange +zrem +zremrangebyrank "
+             "+publish +subscribe +pubsub|numsub +select +scan +hmget +hset +cluster|slots +cluster|myid +multi +exec "
+             "+client|pause +client|unpause +cluster|nodes +cluster|failover");
 }
 
 /* ---- The demotion ---------------------------------------------------------------------------- */
@@ -76,7 +82,6 @@ static void the_old_primary_is_demoted_after_the_reading(void **state)
     (void)state;
     need_a_pause();
     sentinel(.replicas = 2, .args = (const char *[]){"--repl-ping-replica-period", "1", NULL});
-    use_maintenance_user();
     begin_writing();
     ts_server *old = primary;
     struct tool tool = start_handover("--");
@@ -272,8 +277,6 @@ static void another_election_is_foreseen(void **state)
         ts_ok(ts_sentinel_at(d, i), "PUBLISH __sentinel__:hello 127.0.0.1,%d,%s,1," TS_SERVICE ",127.0.0.1,%d,0", peer->port,
               peer->id, ts_server_port(primary));
     }
-    if (has_subcommand_acls())
-        use_maintenance_user();
     begin_writing();
     own_handover("--check");
     expect_output(69, "have held another election");
@@ -302,9 +305,9 @@ static struct tool start_waiting_run(const char *gate)
     return tool;
 }
 
-static bool has_run_a_script(void *member)
+static bool is_watched(void *member)
 {
-    return calls_of(member, "eval") > 0;
+    return calls_of(member, "get") >= 15;
 }
 
 /* The second run replaces the marker of the first, which then finishes first. */
@@ -321,10 +324,9 @@ static void two_runs_at_once_both_tell_the_truth(void **state)
     }
     ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
     ts_failover(d, primary);
-    expect_refusal("{b}first-client"); /* It writes the new canary, so the next script is the first run's attempt to restore. */
     ts_ok(replica, "CONFIG RESETSTAT");
     ts_equal(mkdir(gates[0], 0700), 0);
-    ts_check(ts_eventually(SOON, has_run_a_script, replica), "the first run does not finish");
+    ts_check(ts_eventually(SOON, is_watched, replica), "the first run does not wait for the second");
     ts_equal(mkdir(gates[1], 0700), 0);
     for (int i = 0; i < 2; i++) {
         await_end(&runs[i]);
@@ -378,7 +380,7 @@ static void coordinated_needs_the_sentinels_permissions(void **state)
 {
     (void)state;
     deploy_coordinating(false);
-    use_maintenance_user();
+    setenv("REDLATCH_URLS", maintenance_url(), 1); // NOLINT(concurrency-mt-unsafe)
     ts_ok(primary, "ACL SETUSER default -failover");
     own_handover("--");
     check_output("the Sentinels' own user lacks a permission");
@@ -448,8 +450,6 @@ static void a_replica_is_not_asked_for_two_elections_in_a_row(void **state)
 {
     (void)state;
     cluster(.replicas = 1);
-    if (has_subcommand_acls())
-        use_maintenance_user();
     begin_writing();
     hand_over();
     hand_over();
@@ -490,6 +490,17 @@ static void a_primary_is_not_replaced_twice_in_a_row(void **state)
     expect_too_soon();
 }
 
+static bool voters_list_a_replica_of(void *member)
+{
+    char text[64];
+
+    snprintf(text, sizeof text, "slave %s ", ts_member_of(d, member)->id);
+    for (int i = 0; i < d->options.shards; i++)
+        if (!strstr(ts_ok(i ? d->members[i].server : member, "CLUSTER NODES"), text))
+            return false;
+    return true;
+}
+
 static bool was_surveyed_again(void *member)
 {
     return calls_of(member, "cluster|nodes") >= 8;
@@ -506,6 +517,7 @@ static void a_second_handover_waits_for_the_other_replica(void **state)
     ts_server_pause(third);
     ts_server *old = primary;
     primary = ts_failover(d, old);
+    ts_check(ts_eventually(SOON, voters_list_a_replica_of, primary), "the failover has not become known");
     expect_grace_period();
     ts_check(ts_eventually(SOON, vouches, NULL), "%s", output);
     ts_ok(primary, "CONFIG RESETSTAT");
