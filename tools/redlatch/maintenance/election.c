@@ -103,7 +103,7 @@ static void record(struct shard *shard, const char *id, int64_t timeouts)
 {
     char key[KEY], ms[24];
 
-    snprintf(ms, sizeof ms, "%lld", (long long)(timeouts * rli_min(shard->node_timeout_ms, INT32_MAX) + SLACK_MS));
+    snprintf(ms, sizeof ms, "%lld", (long long)timeouts * rli_min(shard->node_timeout_ms, INT32_MAX) + SLACK_MS);
     if (shard->node_timeout_ms)
         (void)ask_primary(shard, "SET", key_of(shard, id, key), "", "PX", ms);
 }
