@@ -11,12 +11,11 @@
 #include <sys/mman.h>
 #include <time.h>
 
-enum { RUNS = 6, LATE_MS = 100, OVERTIME_MS = 60000 /* if by chance few commands got their turn */ };
+enum { RUNS = 6, OVERTIME_MS = 60000 /* if by chance few commands got their turn */ };
 
 struct field {
-    _Atomic int64_t highest;    /* the fencing token of the latest holder */
-    _Atomic int64_t slow_until; /* this machine held up processes a moment ago: then nobody can be killed in time */
-    _Atomic int works, overlaps, excused;
+    _Atomic int64_t highest; /* the fencing token of the latest holder */
+    _Atomic int works, overlaps;
 };
 
 static struct field *field;
@@ -45,7 +44,7 @@ static int work(const char *path, int64_t ms)
         while (seen < fence && !atomic_compare_exchange_weak(&field->highest, &seen, fence)) {
         }
         if (seen > fence) {
-            atomic_fetch_add(ts_now_ms() < atomic_load(&field->slow_until) ? &field->excused : &field->overlaps, 1);
+            atomic_fetch_add(&field->overlaps, 1);
             return 0;
         }
         ts_sleep_ms(1);
@@ -164,10 +163,7 @@ static void storm(void **state)
                 disturb(run);
         }
         disturb_servers(ts_now_ms());
-        int64_t before = ts_now_ms();
         ts_sleep_ms(10);
-        if (ts_now_ms() - before > LATE_MS)
-            atomic_store(&field->slow_until, ts_now_ms() + 1000);
     }
     disturb_servers(INT64_MAX);
     for (struct run *run = runs; run < runs + RUNS; run++) {
@@ -176,12 +172,10 @@ static void storm(void **state)
     }
     for (struct run *run = runs; run < runs + RUNS; run++)
         end_of(&run->tool);
-    await_no_tree("storm", 0);
+    await_no_tree("storm");
     printf("%d s, seed %u: %d runs, %d commands; killed: %d fronts, %d keepers, %d commands; stopped: %d fronts, %d keepers; %d "
-           "locks lost; "
-           "%d excused\n",
-           seconds, seed, started, atomic_load(&field->works), done[0], done[1], done[2], done[3], done[4], lost,
-           atomic_load(&field->excused));
+           "locks lost\n",
+           seconds, seed, started, atomic_load(&field->works), done[0], done[1], done[2], done[3], done[4], lost);
     ts_equal(atomic_load(&field->overlaps), 0);
     ts_check(has_seen_enough(), "only %d commands", atomic_load(&field->works));
     ts_servers_stop(&three);

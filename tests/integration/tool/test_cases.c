@@ -49,36 +49,19 @@ static void says_who_is_waited_for(void **state)
 
 /* ---- Ends --------------------------------------------------------------------------------------------------------------------------- */
 
-/* One that has ended may wait for ever to be collected: not every first process of a container does that. */
-static bool lives(pid_t pid)
-{
-    char path[40], text[512] = "";
-    snprintf(path, sizeof path, "/proc/%d/stat", pid);
-    FILE *file = fopen(path, "r");
-    bool read = file && fgets(text, sizeof text, file) && strrchr(text, ')');
-    if (file)
-        fclose(file);
-    return read && strncmp(strrchr(text, ')'), ") Z", 3) != 0;
-}
-
 /* Case X8: the whole machine is gone, as far as the servers can tell. */
 static void all_killed(void **state)
 {
     (void)state;
-    struct tool tool = start("run", "-t", "2s", "all", STUBBORN("all"));
+    struct tool tool = start("run", "-t", "4s", "all", WORKING("all", "work"));
     await_text(&tool, "ready");
-    pid_t keeper = child_of(tool.child.pid), command = child_of(keeper);
+    pid_t keeper = child_of(tool.child.pid);
     kill(tool.child.pid, SIGSTOP); /* or it would act */
     kill(keeper, SIGKILL);
-    kill(tool.child.pid, SIGKILL); /* case X13: the command itself dies with its keeper, its detached daemons do not */
+    kill(tool.child.pid, SIGKILL); /* case X13: the command itself dies with its keeper, its detached daemons would not */
+    check_ends_before_its_lease("all");
     ts_equal(end_of(&tool), -SIGKILL);
-    int64_t end = ts_mono_ms() + SOON;
-    while (lives(command) && !ts_is_past(end))
-        ts_sleep_ms(2);
-    ts_check(!lives(command), "the command lives on");
     ts_equal(run_tool("run", "-w", "10s", "all", "true"), 0); /* free when the lease has ended */
-    signal_tree("all", SIGKILL);
-    await_no_tree("all", 0);
 }
 
 /* Case X5 */

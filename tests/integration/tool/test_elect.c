@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_elect.c - `redlatch elect`: the command runs where this process leads, on one machine at a time, and the others stand by. */
+#include "proxy.h"
 #include "tool.h"
 
 static void ends_with_the_command(void **state)
@@ -87,6 +88,18 @@ static void ends_after_a_loss(void **state)
     ts_equal(end_of(&tool), 79);
 }
 
+static void stops_before_its_term_ends(void **state)
+{
+    (void)state;
+    ts_proxy *proxy = ts_proxy_to(server);
+    struct tool tool = start("elect", "--once", "-t", "10s", "-g", "4s", "--urls", ts_proxy_url(proxy), "cut", WRITER("cut"));
+    await_text(&tool, "ready");
+    ts_proxy_drop(proxy, TS_BOTH, true);
+    check_ends_before_its_lease("cut");
+    ts_proxy_clear(proxy);
+    ts_equal(end_of(&tool), 79);
+}
+
 /* Whoever was told to end does not stand again, though its command has not ended by that. */
 static void told_before_a_loss(void **state)
 {
@@ -128,6 +141,6 @@ static void shows_who_leads(void **state)
     ts_equal(end_of(&observer), -SIGTERM);
 }
 
-TOOL_MAIN(4, "elect", ts_test(ends_with_the_command), ts_test(another_stands_by), ts_test(stands_again_after_a_loss),
-          ts_test(ends_after_a_loss), ts_test(told_before_a_loss), ts_test(shows_who_leads),
+TOOL_MAIN(5, "elect", ts_test(ends_with_the_command), ts_test(another_stands_by), ts_test(stands_again_after_a_loss),
+          ts_test(ends_after_a_loss), ts_test(stops_before_its_term_ends), ts_test(told_before_a_loss), ts_test(shows_who_leads),
           ts_test(a_later_term_is_like_the_first), ts_test(the_config_file_sets_the_node_timeout))

@@ -283,22 +283,15 @@ static void forking_command_loses_its_lock(void **state)
 static void both_processes_stopped(void **state)
 {
     (void)state;
-    struct setup setup = {.name = "both", .job = "plain"};
-    struct tool tool = start_job(&setup);
+    struct tool tool = start("run", "-t", "10s", "both", WRITER("both"));
 
     await_text(&tool, "ready");
-    pid_t keeper = keeper_of(tool.child.pid);
+    pid_t keeper = child_of(tool.child.pid);
     kill(tool.child.pid, SIGSTOP);
     kill(keeper, SIGSTOP);
-    int64_t left = ts_pttl(server, "rl:both"), end = ts_now_ms() + left;
-    /* The tool's own copy of the pipe stays open, so look for the job in /proc. */
-    while (child_of(keeper) && ts_now_ms() <= end + ts_held_up_ms() && ts_now_ms() < end + SOON)
-        ts_sleep_ms(10);
-    bool dead = !child_of(keeper);
+    check_ends_before_its_lease("both");
     continue_if_stopped(keeper);
     continue_if_stopped(tool.child.pid);
-    close(setup.witness[0]);
-    ts_check(dead, "the job outlives its lease");
     ts_equal(end_of(&tool), 79);
 }
 

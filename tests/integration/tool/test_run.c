@@ -1,14 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* test_run.c - `redlatch run`: it ends as the command does, passes on signals, and no process of the command outlives the lease, whatever
  * dies, stops or hangs. */
+#include "proxy.h"
 #include "tool.h"
-
-static void check_free(const char *name)
-{
-    char key[64];
-    snprintf(key, sizeof key, "rl:%s", name);
-    ts_check(ts_wait_absent(server, key, SOON), "%s is still held", name);
-}
 
 /* ---- How it ends ----------------------------------------------------------------------------------------------------------------- */
 
@@ -127,13 +121,12 @@ static void keeps_what_was_ignored(void **state)
 static void front_killed(void **state)
 {
     (void)state;
-    struct tool tool = start("run", "-t", "4s", "front", STUBBORN("front"));
+    struct tool tool = start("run", "-t", "4s", "front", WRITER("front"));
     await_text(&tool, "ready");
     ts_check(count_tree("front") >= 2, "the tree is not there");
     kill(tool.child.pid, SIGKILL);
+    check_ends_before_its_lease("front");
     ts_equal(end_of(&tool), -SIGKILL);
-    await_no_tree("front", 0);
-    check_free("front");
 }
 
 /* Case X13 */
@@ -152,37 +145,22 @@ static void keeper_killed(void **state)
 static void keeper_stopped(void **state)
 {
     (void)state;
-    struct tool tool = start("run", "-t", "12s", "stopped", STUBBORN("stopped"));
+    struct tool tool = start("run", "-t", "12s", "stopped", WRITER("stopped"));
     await_text(&tool, "ready");
     kill(child_of(tool.child.pid), SIGSTOP);
-    ts_sleep_ms(20); /* what it had sent has arrived */
-    int64_t end = ts_now_ms() + ts_pttl(server, "rl:stopped");
-    await_no_tree("stopped", end);
+    check_ends_before_its_lease("stopped");
     ts_equal(end_of(&tool), 79);
-}
-
-/* Returns when the lease ends, right after a renewal. */
-static int64_t await_renewal(const char *key)
-{
-    int64_t left = ts_pttl(server, key), before = left + 1;
-    while (left <= before) {
-        ts_sleep_ms(5);
-        before = left;
-        left = ts_pttl(server, key);
-    }
-    return ts_now_ms() + left;
 }
 
 /* Case X4 */
 static void servers_gone(void **state)
 {
     (void)state;
-    struct tool tool = start("run", "-t", "12s", "gone", STUBBORN("gone"));
+    ts_proxy *proxy = ts_proxy_to(server);
+    struct tool tool = start("run", "-t", "12s", "--urls", ts_proxy_url(proxy), "gone", WRITER("gone"));
     await_text(&tool, "ready");
-    int64_t end = await_renewal("rl:gone");
-    ts_server_pause(server);
-    await_no_tree("gone", end);
-    ts_server_resume(server);
+    ts_proxy_drop(proxy, TS_BOTH, true);
+    check_ends_before_its_lease("gone");
     ts_equal(end_of(&tool), 79);
 }
 

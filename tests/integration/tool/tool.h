@@ -174,21 +174,50 @@ static inline int signal_tree(const char *mark, int number)
     return count;
 }
 
-/* Waits until all of them are gone: by ts_now_ms() == end, or SOON if that is 0. Returns the time at which they were last seen. */
-static inline void await_no_tree(const char *mark, int64_t end)
+/* Waits until all of them are gone. That they went in time is for check_ends_before_its_lease to say. */
+static inline void await_no_tree(const char *mark)
 {
-    int64_t limit = end ? end : ts_now_ms() + SOON * ts_slowness(), seen = ts_now_ms();
-    while (count_tree(mark)) {
-        ts_check(seen <= limit + ts_held_up_ms(), "%d processes of %s live %lld ms too long", count_tree(mark), mark,
-                 (long long)(seen - limit));
-        ts_sleep_ms(2);
-        seen = ts_now_ms();
-    }
+    for (int64_t end = ts_mono_ms() + SOON * ts_slowness(); count_tree(mark); ts_sleep_ms(2))
+        ts_check(!ts_is_past(end), "%d processes of %s live on", count_tree(mark), mark);
 }
 
 /* A command that does not end by itself nor by SIGTERM, with a daemon that has left its session and its parent. */
 #define STUBBORN(mark)                                                                                                             \
     "env", "TREE=" mark, "sh", "-c", "trap '' TERM; (setsid sh -c 'echo ready; exec sleep 600' &); while :; do sleep 600; done"
+
+/* A script that ignores SIGTERM. Its function `work` says "ready", and then keeps appending to a file, the journal of its mark. */
+#define WORKING(mark, script)                                                                                                      \
+    "env", "TREE=" mark, "sh", "-c",                                                                                               \
+        "trap '' TERM; export WORK='cd $JOURNALS; echo work >>$TREE; echo ready; while echo work >>$TREE; do sleep 0.01; done'; "  \
+        "work() { eval \"$WORK\"; }; " script
+
+/* The command works, and so does a daemon that has left its session and its parent. Only the daemon says "ready". */
+#define WRITER(mark) WORKING(mark, "(setsid sh -c \"$WORK\" &); work >/dev/null")
+
+/* The safety claim, as an order of events, with no allowance for a busy machine. The mark is also the lock's name. As soon as the
+ * server has no such lock, this writes to the journal as the next holder would, and that has to remain the last write. */
+static inline void check_ends_before_its_lease(const char *mark)
+{
+    char key[64], path[300], line[16];
+    int before = 0, after = 0;
+
+    snprintf(key, sizeof key, "rl:%s", mark);
+    snprintf(path, sizeof path, "%s/%s", getenv("JOURNALS"), mark);
+    FILE *journal = fopen(path, "a+e");
+    ts_check(journal, "%s: %s", path, strerror(errno));
+    ts_check(ts_wait_absent(server, key, SOON), "%s is still held", mark);
+    ts_check(fputs("next\n", journal) >= 0 && fflush(journal) == 0, "%s: %s", path, strerror(errno));
+    await_no_tree(mark);
+    rewind(journal);
+    while (fgets(line, sizeof line, journal) && strcmp(line, "next\n") != 0)
+        before++;
+    while (fgets(line, sizeof line, journal))
+        after++;
+    fclose(journal);
+    unlink(path);
+    ts_check(before, "%s has not worked", mark);
+    ts_check(!after, "%s wrote %d times after the end of its lease", mark, after);
+}
 
 /* ---- Setup ---------------------------------------------------------------------------------------------------------------------- */
 
@@ -199,6 +228,7 @@ static inline int start_server(void **state)
     char pid[16];
     snprintf(pid, sizeof pid, "%d", (int)getpid());
     setenv("TEST", pid, 1);
+    setenv("JOURNALS", ts_server_dir(server), 1);
     setenv("REDLATCH_URLS", ts_server_url(server), 1);
     return 0;
 }
