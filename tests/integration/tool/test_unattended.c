@@ -117,6 +117,17 @@ static void nested_commands_inherit(void **state)
                   "a \\x41=:in\nnamed:in\nled:in\nfile:in\nown:in\nflag:in\nfile:in\nfile:in\nre-entered\n");
 }
 
+/* A relative path is passed on with the working directory, whose name must not be read as further entries. */
+static void the_working_directory_may_have_any_name(void **state)
+{
+    (void)state;
+    script_prints(INNER_KEY "for directory in 'a b' 'a prefix=other:' 'a\\x20b' $'a\\nb'; do (\n"
+                            "    mkdir \"$directory\"; cd \"$directory\"; echo $URL >urls\n"
+                            "    redlatch run --urls-file urls --prefix here: -c out \"$inner\"; rm urls\n"
+                            "); done",
+                  "here:in\nhere:in\nhere:in\nhere:in\n");
+}
+
 /* The keys come from the parser's table, so one that is added there and not passed on fails this test. */
 static void every_config_key_is_inherited(void **state)
 {
@@ -224,4 +235,4 @@ TOOL_MAIN(3, "unattended", ts_test(at_least_outlasts_an_outage), ts_test(at_leas
           ts_test(nested_commands_inherit), ts_test(every_config_key_is_inherited), ts_test(trust_is_inherited),
           ts_test(no_password_is_put_into_the_environment), ts_test(given_servers_keep_their_keys),
           ts_test(a_wait_for_an_enclosing_command_warns), ts_test(a_wait_for_others_does_not_warn),
-          ts_test(options_may_precede_the_command))
+          ts_test(options_may_precede_the_command), ts_test(the_working_directory_may_have_any_name))
