@@ -30,16 +30,18 @@ static void another_stands_by(void **state)
     ts_check(!ts_exists(server, "rl:mailer"), "not given back");
 }
 
+/* On a busy machine the front may stop the command in the keeper's place, so the message about the loss varies. */
 static void stands_again_after_a_loss(void **state)
 {
     (void)state;
-    struct tool tool = start("elect", "-t", "3s", "again", "sh", "-c", "echo \"term $REDLATCH_FENCE\"; exec sleep 600");
-    await_text(&tool, "term ");
+    struct tool tool = start("elect", "-t", "3s", "again", "sh", "-c", "echo \"<$REDLATCH_FENCE>\"; exec sleep 600");
+    await_text(&tool, ">\n");
+    long long first = atoll(strchr(tool.text, '<') + 1);
     ts_set_px(server, "rl:again", "0123456789abcdef0123456789abcdef:another", 3500);
-    await_text(&tool, "lost");
     tool.length = 0;
     tool.text[0] = '\0';
-    await_text(&tool, "term ");
+    await_text(&tool, ">\n");
+    ts_check(!strncmp(tool.text, "redlatch: again: ", 17) && atoll(strrchr(tool.text, '<') + 1) > first, "%s", tool.text);
     kill(tool.child.pid, SIGTERM);
     ts_equal(end_of(&tool), -SIGTERM);
 }
