@@ -46,6 +46,7 @@ redlatch_tool = executable(
   'run/keeper.c',
   'run/lease.c',
   'run/run.c',
+  'run/signals.c',
   'run/take.c',
   'run/term.c',
   'run/token.c',

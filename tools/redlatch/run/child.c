@@ -4,6 +4,7 @@
 
 #include "common/servers.h"
 #include "inspect/enclosing.h"
+#include "signals.h"
 #include "terminal/say.h"
 
 #include <errno.h>
@@ -52,6 +53,7 @@ _Noreturn void run_child(const struct run *run, pid_t keeper, int gate)
     close(gate);
     bool ready = set_environment(run, &grant);
     sigaction(SIGCHLD, &run->child_ends, NULL);
+    signals_discard_pending(run);
     sigprocmask(SIG_SETMASK, &run->mask, NULL);
     if (ready)
         execvp(run->command[0], run->command);

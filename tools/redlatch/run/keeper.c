@@ -8,6 +8,7 @@
 #include "common/cause.h"
 #include "common/clock.h"
 #include "common/servers.h"
+#include "signals.h"
 #include "terminal/say.h"
 #include "tree.h"
 
@@ -26,7 +27,11 @@
 #include <unistd.h>
 
 #define NEVER INT64_MAX
-enum { TWICE_MS = 2000, LONGEST_PAUSE_MS = 500 };
+enum { LONGEST_PAUSE_MS = 500 };
+
+/* A second SIGINT or SIGTERM starts the stop timeout if it follows the first by this much. One that comes sooner is the same request by
+ * another way: timeout(1) signals its child, and then the group. */
+enum { APART_MS = 500, TWICE_MS = 2000 };
 
 struct keeper {
     const struct run *run;
@@ -40,26 +45,25 @@ struct keeper {
     bool ended;                /* it has one */
     bool empty;                /* nothing is left of the tree */
     bool told;                 /* somebody has sent a signal to end it */
-    bool must_end;             /* the front got such a signal, or is gone: no term follows */
+    bool must_end;             /* the front was asked to stop, or is gone: no term follows */
     bool late;                 /* it was ended because of the lease */
     timer_t resume;            /* sends us SIGCONT, in case we are stopped when it is time to kill */
     int64_t deadline;          /* that time, as of the last look at the lease */
     int64_t taken_at;
-    int64_t kill_at, asked_at; /* NEVER; the last signal to end it */
+    int64_t kill_at, asked_at; /* NEVER; the first SIGINT or SIGTERM of a pair */
     int64_t pause_ms;          /* between two kills: some cannot be killed, or not yet */
 };
 
 /* ---- Ending the command ---------------------------------------------------------------------------------------------------------- */
 
-/* Asks the whole tree to end, and gives it the time of grace. */
-static void end_tree(struct keeper *k, const char *why)
+/* Asks the whole tree to end, and gives it the time of grace. Says why if `aloud`, or with -v. */
+static void end_tree(struct keeper *k, const char *why, bool aloud)
 {
-    int64_t at = now_ms() + k->run->options->grace_ms;
-
     if (k->kill_at != NEVER)
         return;
-    say_if_verbose("%s: stopping the command: %s", k->run->name, why);
-    k->kill_at = at;
+    if (aloud || say_more)
+        say_in_background("%s: stopping the command: %s", k->run->name, why);
+    k->kill_at = now_ms() + k->run->options->grace_ms;
     tree_signal((int)k->run->options->signal, k->ended ? 0 : k->child);
     tree_signal(SIGCONT, k->ended ? 0 : k->child); /* a stopped one could not act on it */
 }
@@ -94,7 +98,7 @@ static int64_t guard(struct keeper *k)
     atomic_store(&k->run->shared->held_until, until);
     if (!k->late && (now >= ask_at || lease_must_stop(&k->lease))) {
         k->late = true;
-        end_tree(k, "the lease could not be renewed");
+        end_tree(k, "the lease could not be renewed", false);
     }
     kill_at = kill_at < k->kill_at ? kill_at : k->kill_at;
     if (now >= kill_at) {
@@ -109,31 +113,47 @@ static int64_t guard(struct keeper *k)
 
 /* ---- What happens ---------------------------------------------------------------------------------------------------------------- */
 
+static void count_stop(struct keeper *k, int64_t at)
+{
+    if (at - k->asked_at >= TWICE_MS)
+        k->asked_at = at;
+    else if (at - k->asked_at >= APART_MS)
+        end_tree(k, "a second signal has started the stop timeout (--grace)", true);
+}
+
+/* Alone, a command in place of the group's leader could not have left the group, as timeout(1) does under us. */
+static bool misses_group_signals(const struct keeper *k)
+{
+    return getpgid(k->run->front) == k->run->front && getpgid(k->child) != k->run->front;
+}
+
+static void pass_on(struct keeper *k, const struct signal_message *message)
+{
+    bool is_stale = !message->ends_wait && message->at < k->taken_at; /* it was meant for an earlier term */
+
+    if (!message->number || k->ended || is_stale || (message->to_group && !misses_group_signals(k)))
+        return;
+    kill(k->child, message->number); /* not collected yet, so the pid is still its own */
+    k->told = k->told || message->stops || message->number == SIGHUP;
+    if (!message->to_group && (message->number == SIGINT || message->number == SIGTERM))
+        count_stop(k, message->at);
+}
+
 /* Returns false if there was none. */
 static bool on_message(struct keeper *k)
 {
     struct signal_message message;
     ssize_t length = recv(k->front, &message, sizeof message, MSG_DONTWAIT);
-    int64_t now = now_ms();
 
     if (length < 0 && (errno == EAGAIN || errno == EINTR))
         return false;
-    bool is_user_signal = length == sizeof message && (message.number == SIGUSR1 || message.number == SIGUSR2);
-    k->must_end = k->must_end || !is_user_signal;
+    k->must_end = k->must_end || length != sizeof message || message.stops;
     if (length != sizeof message) {
         k->front = -1;
-        end_tree(k, "redlatch was killed");
+        end_tree(k, "redlatch was killed", false);
         return false;
     }
-    if (message.typed || k->ended)
-        return true;
-    kill(k->child, message.number); /* not collected yet, so the pid is still its own */
-    if (is_user_signal)
-        return true;
-    k->told = true;
-    if ((message.number == SIGINT || message.number == SIGTERM) && now - k->asked_at < TWICE_MS)
-        end_tree(k, "second signal received");
-    k->asked_at = now;
+    pass_on(k, &message);
     return true;
 }
 
@@ -155,7 +175,7 @@ static void on_child(struct keeper *k)
     if (!k->ended || k->empty)
         return;
     if (k->told || WIFSIGNALED(k->status) || k->run->options->leftover == LEFTOVER_KILL)
-        end_tree(k, "it exited and left processes running");
+        end_tree(k, "it exited and left processes running", false);
     else
         say_if_verbose("%s: the command exited and left processes running", k->run->name);
 }
@@ -277,9 +297,10 @@ static struct end_message result(const struct keeper *k)
         end.code = WEXITSTATUS(k->status);
     snprintf(end.words, sizeof end.words, "%s %s=%d", executed ? "ended" : "not-executed", by_signal ? "signal" : "code",
              by_signal ? end.signal : end.code);
+    bool in_time = lease_remaining_ms(&k->lease) > 0;
+    say_await_background();
     if (!k->late)
         return end;
-    bool in_time = lease_remaining_ms(&k->lease) > 0;
     say("%s: the lock was lost; the command was stopped %s", k->run->name,
         in_time ? "in time" : "TOO LATE: another holder may have run at the same time");
     say_why_lost(k->run->name, k->lease.client, k->lease.lock, k->run->options->ttl_ms);
@@ -296,14 +317,9 @@ static struct keeper before_a_term(const struct run *run)
  * one would not. The front starts a new keeper only in the other cases. A process group outside our pid namespace cannot be joined. */
 static bool stands_again(struct keeper *k)
 {
-    sigset_t cancel;
-
     if (!k->run->elects || k->run->options->once || !k->late || !k->empty || getpgid(k->run->front) <= 0)
         return false;
-    /* The front sends each message before its SIGUSR1, so a signal is either read here or cancels the next campaign. */
-    sigemptyset(&cancel);
-    sigaddset(&cancel, SIGUSR1);
-    sigtimedwait(&cancel, NULL, &(struct timespec){0});
+    /* The front follows a stop with CANCEL_SIGNAL, so it is either read here or cancels the next campaign. */
     while (!k->must_end && on_message(k))
         continue;
     return !k->must_end;
@@ -327,7 +343,7 @@ _Noreturn void run_keeper(const struct run *run)
     struct end_message end = {0};
 
     close(run->front_socket);
-    prctl(PR_SET_PDEATHSIG, SIGUSR1); /* see lease.c */
+    prctl(PR_SET_PDEATHSIG, CANCEL_SIGNAL); /* see lease.c */
     if (getppid() != run->front)
         _exit(EXIT_INTERNAL);
     const char *failed = tree_root();

@@ -5,6 +5,7 @@
 #include "common/cause.h"
 #include "common/clock.h"
 #include "common/servers.h"
+#include "signals.h"
 #include "terminal/say.h"
 #include "terminal/terminal.h"
 
@@ -15,7 +16,7 @@
 
 enum { RETRY_PAUSE_MS = 100 };
 
-/* SIGUSR1 ends the waiting: the front sends it with each signal of its own, and the kernel when the front dies. It is blocked but here. */
+/* CANCEL_SIGNAL comes from the front, with each signal that ends a wait, and from the kernel when the front dies. It is blocked but here. */
 static rl_client *waiting;
 static volatile sig_atomic_t canceled;
 
@@ -30,7 +31,7 @@ static void allow_cancel(int how)
 {
     sigset_t one;
     sigemptyset(&one);
-    sigaddset(&one, SIGUSR1);
+    sigaddset(&one, CANCEL_SIGNAL);
     sigprocmask(how, &one, NULL);
 }
 
@@ -107,11 +108,11 @@ bool lease_take(const struct run *run, struct lease *ret_lease, struct end_messa
         return false;
     servers_describe(run->shared->settings);
     ret_lease->client = waiting;
-    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_cancel, .sa_flags = SA_RESTART}, &inherited);
+    sigaction(CANCEL_SIGNAL, &(struct sigaction){.sa_handler = on_cancel, .sa_flags = SA_RESTART}, &inherited);
     allow_cancel(SIG_UNBLOCK);
     bool held = run->elects ? stand(run, ret_lease, &refusal) : acquire(run, ret_lease, &refusal);
     allow_cancel(SIG_BLOCK);
-    sigaction(SIGUSR1, &inherited, NULL); /* The command of a later term inherits this action. */
+    sigaction(CANCEL_SIGNAL, &inherited, NULL); /* The command of a later term inherits this action. */
     if (!run->elects)
         ret_lease->fence = rl_lock_fence(ret_lease->lock);
     if (canceled)
@@ -167,8 +168,7 @@ static bool pause_for_retry(const struct run *run, int rc, int64_t until)
         return false;
     if (poll(&front, 1, RETRY_PAUSE_MS) <= 0)
         return true;
-    return recv(front.fd, &message, sizeof message, MSG_DONTWAIT) == sizeof message &&
-           (message.number == SIGUSR1 || message.number == SIGUSR2);
+    return recv(front.fd, &message, sizeof message, MSG_DONTWAIT) == sizeof message && !message.stops;
 }
 
 /* Makes the lease last until `end`, or for as long as is allowed. Failures are retried while the old lease lasts. */

@@ -8,7 +8,9 @@
 #include "common/commands.h"
 #include "common/servers.h"
 #include "inspect/observe.h"
+#include "signals.h"
 #include "terminal/say.h"
+#include "terminal/terminal.h"
 #include "tree.h"
 
 #include <errno.h>
@@ -23,50 +25,74 @@
 #include <unistd.h>
 
 enum { CANCEL_MS = 5000 /* a keeper that has not stopped waiting by then hangs */ };
+enum { HANGUP_MS = 1000 /* a shell that exits sends its SIGHUP before the terminal is gone, but not by more than this */ };
 
 struct front {
     struct run *run;
     pid_t keeper;
     sigset_t awaited;
     timer_t timer;
-    int caught;      /* the last signal */
-    bool must_end;   /* one of those that end a program has come */
-    int64_t give_up; /* when the keeper has to be gone; 0 = no limit but the lease */
+    int caught;         /* the last signal that ends a wait */
+    bool must_end;      /* one that asks for a stop has come */
+    int64_t give_up;    /* when the keeper has to be gone; 0 = no limit but the lease */
+    int64_t recheck_at; /* when to look whether a SIGHUP was a hangup after all; 0 = never */
 };
 
 /* ---- Signals ------------------------------------------------------------------------------------------------------------------- */
 
-static const int passed_on[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
-
-/* Those that we wait for are blocked. What our caller ignores stays ignored, also by the command (nohup). */
+/* Those that we wait for are blocked. */
 static void take_signals(struct front *f)
 {
     struct sigaction action;
     sigset_t blocked;
 
-    sigemptyset(&f->awaited);
-    for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)
-        if (sigaction(passed_on[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
-            sigaddset(&f->awaited, passed_on[i]);
+    f->run->had_terminal = terminal_exists();
+    f->awaited = signals_passed_on(f->run);
     sigaddset(&f->awaited, SIGCHLD);
     sigaddset(&f->awaited, f->run->wake);
     blocked = f->awaited;
-    sigaddset(&blocked, SIGPIPE); /* a message that nobody reads must not change the exit status */
+    sigaddset(&blocked, SIGPIPE);       /* a message that nobody reads must not change the exit status */
+    sigaddset(&blocked, CANCEL_SIGNAL); /* for the keeper, which inherits the mask */
     sigprocmask(SIG_BLOCK, &blocked, &f->run->mask);
     action = (struct sigaction){.sa_handler = SIG_DFL}; /* ignored, nothing could be waited for */
     sigaction(SIGCHLD, &action, &f->run->child_ends);
 }
 
-static void tell_keeper(struct front *f, const siginfo_t *info)
+static void tell_keeper(struct front *f, struct signal_message message)
 {
-    struct signal_message message = {info->si_signo, info->si_code == SI_KERNEL};
+    bool waits = !atomic_load(&f->run->shared->held_until);
 
-    f->caught = info->si_signo;
-    f->must_end = f->must_end || (info->si_signo != SIGUSR1 && info->si_signo != SIGUSR2);
-    send(f->run->front_socket, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL);
-    kill(f->keeper, SIGUSR1); /* ends its waiting for the lock */
-    if (!atomic_load(&f->run->shared->held_until) && !f->give_up)
+    if (message.ends_wait || !waits) /* a waiting keeper does not read, and its socket must not fill up */
+        send(f->run->front_socket, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (!message.ends_wait)
+        return;
+    f->caught = message.number ? message.number : SIGHUP;
+    f->must_end = f->must_end || message.stops;
+    kill(f->keeper, CANCEL_SIGNAL);
+    if (waits && !f->give_up)
         f->give_up = now_ms() + CANCEL_MS;
+}
+
+static void on_signal(struct front *f, const siginfo_t *info)
+{
+    struct signal_message message = signals_classify(f->run, info);
+
+    tell_keeper(f, message);
+    if (message.number != SIGHUP)
+        return;
+    if (!message.stops)
+        f->recheck_at = message.at + HANGUP_MS;
+    else if (info->si_code == SI_KERNEL && !message.to_group) /* a hangup also continues the session's leader */
+        tell_keeper(f, (struct signal_message){.number = SIGCONT, .at = message.at});
+}
+
+static void recheck_terminal(struct front *f)
+{
+    if (!f->recheck_at || now_ms() < f->recheck_at)
+        return;
+    f->recheck_at = 0;
+    if (signals_terminal_is_gone(f->run))
+        tell_keeper(f, (struct signal_message){.stops = true, .ends_wait = true});
 }
 
 /* ---- The keeper ---------------------------------------------------------------------------------------------------------------- */
@@ -106,11 +132,14 @@ static int64_t deadline(const struct front *f)
 static void watch_keeper(struct front *f)
 {
     for (;;) {
+        recheck_terminal(f);
         int64_t at = deadline(f);
         siginfo_t info = {0};
 
         if (at && at <= now_ms())
             return;
+        if (f->recheck_at && (!at || f->recheck_at < at))
+            at = f->recheck_at;
         timer_settime(f->timer, TIMER_ABSTIME, &(struct itimerspec){.it_value = timespec_of_ms(at)}, NULL);
         sigwaitinfo(&f->awaited, &info);
         if (info.si_signo == SIGCHLD && keeper_is_gone(f)) {
@@ -118,7 +147,7 @@ static void watch_keeper(struct front *f)
             return;
         }
         if (info.si_signo && info.si_signo != SIGCHLD && info.si_signo != f->run->wake)
-            tell_keeper(f, &info);
+            on_signal(f, &info);
     }
 }
 

@@ -31,6 +31,7 @@ struct run {
     const struct options *options;
     bool elects;        /* `elect` */
     bool partly_hidden; /* see TREE_PARTLY_HIDDEN */
+    bool had_terminal;  /* a controlling one, at the start */
     const char *name;
     char **command; /* NULL at the end */
     char label[RL_MAX_LABEL + 1];
@@ -45,8 +46,11 @@ struct run {
 
 /* Front to keeper: this signal came. */
 struct signal_message {
-    int number;
-    bool typed; /* on the terminal, which has sent it to the command, too */
+    int number;     /* 0 = there is none to pass on */
+    int64_t at;     /* now_ms() */
+    bool to_group;  /* the kernel has sent it to our whole process group */
+    bool stops;     /* it asks the tool to end, so no further term follows */
+    bool ends_wait; /* if there is no lease yet */
 };
 
 /* Keeper to front: how to end. The last one counts. */

@@ -8,10 +8,13 @@
 #include <redlatch_log.h>
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 bool say_more, say_nothing;
@@ -72,6 +75,40 @@ void say_if_verbose(const char *format, ...)
     va_start(values, format);
     say_line(format, values);
     va_end(values);
+}
+
+static pthread_t writer;
+static bool has_writer;
+
+static void *say_and_free(void *text)
+{
+    say("%s", (char *)text);
+    free(text);
+    return NULL;
+}
+
+void say_in_background(const char *format, ...)
+{
+    va_list values;
+    char *text;
+
+    va_start(values, format);
+    int length = vasprintf(&text, format, values);
+    va_end(values);
+    has_writer = length >= 0 && pthread_create(&writer, NULL, say_and_free, text) == 0;
+    if (length >= 0 && !has_writer)
+        free(text);
+}
+
+void say_await_background(void)
+{
+    struct timespec limit;
+
+    clock_gettime(CLOCK_REALTIME, &limit);
+    limit.tv_sec++;
+    if (has_writer && pthread_timedjoin_np(writer, NULL, &limit) != 0)
+        pthread_detach(writer);
+    has_writer = false;
 }
 
 void say_notices(rl_client *client)

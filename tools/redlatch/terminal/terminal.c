@@ -2,6 +2,7 @@
 /* terminal.c - asks the kernel about a terminal each time, since its size and its foreground change. */
 #include "terminal.h"
 
+#include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,15 @@ size_t terminal_lines(int fd)
     struct winsize size;
 
     return ioctl(fd, TIOCGWINSZ, &size) == 0 && size.ws_row ? size.ws_row : DEFAULT_LINES;
+}
+
+bool terminal_exists(void)
+{
+    int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    if (fd >= 0)
+        close(fd);
+    return fd >= 0;
 }
 
 bool terminal_can_redraw(int fd)
