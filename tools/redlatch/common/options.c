@@ -63,6 +63,7 @@ static const struct row rows[] = {
     {0, "show", NULL, "print the current leader and exit", ELECT, SET, AT(show), 1, 0},
     {0, "observe", NULL, "print the leader whenever it changes", ELECT, SET, AT(observe), 1, 0},
     {0, "at-least", "TIME", "keep the lock for TIME even if COMMAND exits sooner", RUN, DURATION, AT(at_least_ms), 0, LONGEST},
+    {0, "max-time", "TIME", "stop COMMAND after TIME, and exit with status 124", RUN, DURATION, AT(max_time_ms), 0, LONGEST},
     {0, "leftover", "leave|wait|kill", "what to do with processes left by COMMAND (default: leave)", RUN | ELECT, CHOICE,
      AT(leftover), LEFTOVER_LEAVE, 0},
     {0, "fence", "none|quorum|node", "source of the fencing token (default: quorum)", RUN, CHOICE, AT(fence), RL_FENCE_NONE, 0},

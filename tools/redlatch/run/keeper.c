@@ -47,6 +47,7 @@ struct keeper {
     bool told;                 /* somebody has sent a signal to end it */
     bool must_end;             /* the front was asked to stop, or is gone: no term follows */
     bool late;                 /* it was ended because of the lease */
+    bool timed_out;            /* it was ended because of --max-time */
     timer_t resume;            /* sends us SIGCONT, in case we are stopped when it is time to kill */
     int64_t deadline;          /* that time, as of the last look at the lease */
     int64_t taken_at;
@@ -109,6 +110,20 @@ static int64_t guard(struct keeper *k)
     int64_t tick = now + k->run->options->ttl_ms / 6; /* tells the front of renewals */
     int64_t next = k->late || ask_at > kill_at ? kill_at : ask_at;
     return tick < next ? tick : next;
+}
+
+/* Enforces --max-time. Returns when to look again. */
+static int64_t limit_time(struct keeper *k)
+{
+    int64_t end = k->taken_at + k->run->options->max_time_ms;
+
+    if (!k->run->options->max_time_ms || k->kill_at != NEVER)
+        return NEVER;
+    if (now_ms() < end)
+        return end;
+    k->timed_out = true;
+    end_tree(k, "it has reached --max-time", true);
+    return NEVER;
 }
 
 /* ---- What happens ---------------------------------------------------------------------------------------------------------------- */
@@ -189,7 +204,8 @@ static bool is_over(const struct keeper *k)
 static void keep(struct keeper *k)
 {
     while (!is_over(k)) {
-        struct itimerspec timer = once_at(guard(k));
+        int64_t limit = limit_time(k), next = guard(k); /* in this order: the guard keeps the stop timeout */
+        struct itimerspec timer = once_at(next < limit ? next : limit);
         struct pollfd fds[] = {
             {k->front, POLLIN, 0}, {k->children, POLLIN, 0}, {k->timer, POLLIN, 0}, {k->late ? -1 : k->lost, POLLIN, 0}};
 
@@ -300,7 +316,7 @@ static struct end_message result(const struct keeper *k)
     bool in_time = lease_remaining_ms(&k->lease) > 0;
     say_await_background();
     if (!k->late)
-        return end;
+        return k->timed_out ? (struct end_message){.code = EXIT_TIMED_OUT, .words = "timed-out"} : end;
     say("%s: the lock was lost; the command was stopped %s", k->run->name,
         in_time ? "in time" : "TOO LATE: another holder may have run at the same time");
     say_why_lost(k->run->name, k->lease.client, k->lease.lock, k->run->options->ttl_ms);

@@ -17,6 +17,7 @@ enum {
     EXIT_REFUSED = 77,
     EXIT_CONFIG = 78,
     EXIT_LOST = 79,
+    EXIT_TIMED_OUT = 124, /* as timeout(1) */
     EXIT_NO_EXEC = 126,
     EXIT_NOT_FOUND = 127
 };
