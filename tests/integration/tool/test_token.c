@@ -55,6 +55,20 @@ static void by_a_pipe_or_a_link_to_the_output(void **state)
     ts_check(output_end == 0, "status %d: %s", output_end, output);
 }
 
+static void a_token_that_cannot_be_written_is_released(void **state)
+{
+    static const char *const cases[][2] = {
+        {"mkfifo gone; exec 3<>gone 4>gone 3<&-; exec \"$0\" lock -t 10m token >&4", "stdout: Broken pipe"},
+        {"ulimit -f 0; exec \"$0\" lock -t 10m --token-file large token", "large: File too large"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        output_of((const char *[]){"sh", "-c", "cd \"$1\" && eval \"$2\"", TOOL, directory, cases[i][0], NULL});
+        ts_check(!ts_del(server, "rl:token"), "the lock stays closed after: %s", cases[i][0]);
+        ts_check(output_end == 71 && strstr(output, cases[i][1]), "status %d: %s", output_end, output);
+    }
+}
+
 /* Case X17 */
 static void a_stale_token(void **state)
 {
@@ -90,8 +104,9 @@ static int start_with_file(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {ts_test(by_the_environment), ts_test(by_a_file), ts_test(a_stale_token),
-                                       ts_test(by_a_pipe_or_a_link_to_the_output), ts_test(ends_while_it_waits)};
+    const struct CMUnitTest tests[] = {ts_test(by_the_environment),  ts_test(by_a_file),
+                                       ts_test(a_stale_token),       ts_test(by_a_pipe_or_a_link_to_the_output),
+                                       ts_test(ends_while_it_waits), ts_test(a_token_that_cannot_be_written_is_released)};
     ts_need_server();
     return ts_run_group("token", tests, sizeof tests / sizeof *tests, start_with_file, stop_server);
 }

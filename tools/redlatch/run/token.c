@@ -11,6 +11,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -217,6 +218,8 @@ int lock_command(struct options *options)
 
     if (!has_one_name(options, "lock") || !has_ttl(options, "lock"))
         return EXIT_USAGE;
+    signal(SIGPIPE, SIG_IGN); /* A token that cannot be written must not end us before the release. */
+    signal(SIGXFSZ, SIG_IGN);
     /* Opened before the lock is taken, since a FIFO waits for its reader. With O_CREAT, fs.protected_fifos refuses a stranger's. */
     int out = options->token_file ? -1 : STDOUT_FILENO;
     if (options->token_file && is_written_in_place(options->token_file) &&
