@@ -92,10 +92,26 @@ static void the_config_variable_comes_last(void **state)
                   "export REDLATCH_CONFIG=./conf\n"
                   "key() { redlatch run \"$@\" last redis-cli -p $PORT keys '*:last'; }\n"
                   "key; REDLATCH_URLS= key; REDLATCH_CONFIG=$'\"./conf\"\\r' key\n"
-                  "key --urls $URL; key --urls-file urls; REDLATCH_URLS=$URL key; REDLATCH_URLS_FILE=urls key\n"
+                  "key -q --urls $URL; key -q --urls-file urls; REDLATCH_URLS=$URL key -q; REDLATCH_URLS_FILE=urls key -q\n"
                   "REDLATCH_CONFIG=./bare key; echo $?",
                   "var:last\nvar:last\nvar:last\nrl:last\nrl:last\nrl:last\nrl:last\n"
                   "redlatch: ./bare: no urls in this file, which REDLATCH_CONFIG names; add the key\n78\n");
+}
+
+static void an_ignored_config_variable_warns_of_shared_settings(void **state)
+{
+    (void)state;
+    script_prints("export REDLATCH_CONFIG=./conf REDLATCH_URLS=$URL; echo $URL >urls; : >empty\n"
+                  "try() { echo \"$1\" >conf; shift; redlatch run \"$@\" ignored echo ran 2>&1 |\n"
+                  "    sed -E 's/.*warning: REDLATCH_CONFIG is ignored.* sets ([a-z_]+),.*/\\1/' | xargs; }\n"
+                  "for line in prefix=a: quorum=2 trust=strict max_ttl=1m fence=node fence_node=1; do try $line; done\n"
+                  "REDLATCH_URLS= try prefix=a: --urls $URL; REDLATCH_URLS= try prefix=a: --urls-file urls\n"
+                  "for line in node_timeout=2s prefix=rl: trust=auto \"urls=$URL\" nonsense; do try $line; done | uniq -c | xargs\n"
+                  "try prefix=a: --prefix a:; try prefix=a: --config ./empty\n"
+                  "mkfifo fifo; REDLATCH_CONFIG=./fifo try ''\n"
+                  "mkdir -p .config/redlatch; echo prefix=a: >.config/redlatch/app.conf; REDLATCH_CONFIG=app try ''",
+                  "prefix ran\nquorum ran\ntrust ran\nmax_ttl_ms ran\nfence ran\nfence_node ran\nprefix ran\nprefix ran\n"
+                  "5 ran\nran\nran\nran\nprefix ran\n");
 }
 
 #define INNER_KEY "inner='cd /; HOME=/ redlatch run $FLAGS in redis-cli -p $PORT keys \"*:in\"'\n"
@@ -232,7 +248,8 @@ static void options_may_precede_the_command(void **state)
 
 TOOL_MAIN(3, "unattended", ts_test(at_least_outlasts_an_outage), ts_test(at_least_gives_up_with_the_lease_or_a_signal),
           ts_test(at_least_stops_at_max_ttl), ts_test(a_skipped_job_is_silent), ts_test(the_config_variable_comes_last),
-          ts_test(nested_commands_inherit), ts_test(every_config_key_is_inherited), ts_test(trust_is_inherited),
-          ts_test(no_password_is_put_into_the_environment), ts_test(given_servers_keep_their_keys),
-          ts_test(a_wait_for_an_enclosing_command_warns), ts_test(a_wait_for_others_does_not_warn),
-          ts_test(options_may_precede_the_command), ts_test(the_working_directory_may_have_any_name))
+          ts_test(an_ignored_config_variable_warns_of_shared_settings), ts_test(nested_commands_inherit),
+          ts_test(every_config_key_is_inherited), ts_test(trust_is_inherited), ts_test(no_password_is_put_into_the_environment),
+          ts_test(given_servers_keep_their_keys), ts_test(a_wait_for_an_enclosing_command_warns),
+          ts_test(a_wait_for_others_does_not_warn), ts_test(options_may_precede_the_command),
+          ts_test(the_working_directory_may_have_any_name))

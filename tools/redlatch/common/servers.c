@@ -20,10 +20,12 @@ static struct {
     rl_options options;
     rl_tls tls;
     const char *urls;
-    const char *source; /* of the URLs: a flag, a variable or a file */
+    const char *source;  /* of the URLs: a flag, a variable or a file */
+    char path[PATH_MAX]; /* room for that file's name */
     enum { FROM_TEXT, FROM_URL_FILE, FROM_CONFIG } kind;
     char *config_text, *url_text; /* RL_MAX_INPUT bytes each, or NULL */
     const char *config;           /* the file that the options come from, or NULL */
+    bool is_fallback;             /* no flag, URL variable or URL file names the servers */
     struct inheritance inherited;
     rl_options passed_on; /* the options without what only suits this command */
 } settings;
@@ -36,13 +38,12 @@ static bool has_password(const char *urls)
 }
 
 /* An env file may leave blanks, a CR or quotes around a path. A file that really has such a name comes first. */
-static const char *path_from_environment(const char *name)
+static const char *path_from_environment(const char *name, char path[PATH_MAX])
 {
     static const char padding[] = " \t\r\n\"'";
-    static char path[PATH_MAX];
     const char *value = getenv(name);
 
-    if (!value || access(value, F_OK) == 0 || strlen(value) >= sizeof path)
+    if (!value || access(value, F_OK) == 0 || strlen(value) >= PATH_MAX)
         return value;
     char *end = stpcpy(path, value + strspn(value, padding));
     while (end > path && strchr(padding, end[-1]))
@@ -122,9 +123,10 @@ static int inherit(void)
 static int read_fallback(void)
 {
     static char copy[INHERIT_SIZE]; /* rotation_start keeps a path in it */
-    const char *config = path_from_environment("REDLATCH_CONFIG"), *text = getenv(INHERIT_VARIABLE);
+    const char *config = path_from_environment("REDLATCH_CONFIG", settings.path), *text = getenv(INHERIT_VARIABLE);
     struct inheritance *from = &settings.inherited;
 
+    settings.is_fallback = true;
     if (text && *text) {
         *from = (struct inheritance){.options = settings.options, .tls.size = sizeof from->tls};
         if ((size_t)snprintf(copy, sizeof copy, "%s", text) >= sizeof copy || !inherit_decode(copy, from))
@@ -144,6 +146,61 @@ static int read_fallback(void)
     return EXIT_CONFIG;
 }
 
+/* A pipe can be read only once, and the name of a descriptor means something else in another process. */
+static bool can_be_read_again(const char *path)
+{
+    static const char *const descriptors[] = {"/dev/stdin", "/dev/fd/", "/proc/self/"};
+    struct stat info;
+
+    for (size_t i = 0; i < sizeof descriptors / sizeof *descriptors; i++)
+        if (strncmp(path, descriptors[i], strlen(descriptors[i])) == 0)
+            return false;
+    return stat(path, &info) == 0 && S_ISREG(info.st_mode);
+}
+
+static void free_text(char *text)
+{
+    if (text)
+        explicit_bzero(text, RL_MAX_INPUT); /* passwords */
+    free(text);
+}
+
+/* The first setting that clients must share, and that the file would have changed; NULL if there is none. A flag outranks the file. */
+static const char *shared_setting_in(const rl_options *file, const struct options *flags)
+{
+    const rl_options *used = &settings.options;
+
+    if (!flags->prefix && strcmp(file->prefix, used->prefix) != 0)
+        return "prefix";
+    if (file->quorum != used->quorum)
+        return "quorum";
+    if (!flags->trust && file->trust != used->trust && file->trust != RL_TRUST_AUTO)
+        return "trust";
+    if (!flags->max_ttl_ms && file->max_ttl_ms != used->max_ttl_ms)
+        return "max_ttl_ms";
+    if (!flags->fence && file->fence != used->fence)
+        return "fence";
+    return file->fence_node != used->fence_node ? "fence_node" : NULL;
+}
+
+/* Other URLs switch REDLATCH_CONFIG off altogether, so this client may not exclude those that read the file. */
+static void warn_of_ignored_config(const struct options *options)
+{
+    char path[PATH_MAX];
+    const char *name = path_from_environment("REDLATCH_CONFIG", path), *key;
+    rl_options file = settings.options;
+
+    if (options->config || !name || !*name || (strchr(name, '/') && !can_be_read_again(name)))
+        return;
+    char *text = malloc(RL_MAX_INPUT);
+    if (text && rl_options_read_with(name, &file, text, RL_MAX_INPUT, NULL, NULL) == RL_OK &&
+        (key = shared_setting_in(&file, options)))
+        say("warning: REDLATCH_CONFIG is ignored because other URLs are given, but it sets %s, which all clients of a lock must "
+            "share; use --config %s",
+            key, name);
+    free_text(text);
+}
+
 static int read_sources(const struct options *options)
 {
     if (has_password(options->urls)) { /* not repeated: it may be what is wrong */
@@ -153,7 +210,7 @@ static int read_sources(const struct options *options)
     int code = options->config ? read_config(options->config, !options->urls && !options->urls_file) : 0;
     if (code || settings.urls)
         return code;
-    const char *file = options->urls_file ? options->urls_file : path_from_environment("REDLATCH_URLS_FILE");
+    const char *file = options->urls_file ? options->urls_file : path_from_environment("REDLATCH_URLS_FILE", settings.path);
     if (!options->urls && file && *file)
         return read_url_file(file);
     settings.kind = FROM_TEXT;
@@ -277,6 +334,8 @@ int servers_client(const struct options *options, rl_client **ret_client)
     settings.options.fence = RL_FENCE_QUORUM;
     int code = read_sources(options);
     if (!code) {
+        if (!settings.is_fallback)
+            warn_of_ignored_config(options);
         apply_flags(options);
         code = new_client(options, ret_client);
     }
@@ -295,13 +354,6 @@ int servers_second_client(const rl_options *options, rl_client **ret_client)
 void servers_limit_node_timeout(int64_t limit_ms)
 {
     node_timeout_limit_ms = limit_ms;
-}
-
-static void free_text(char *text)
-{
-    if (text)
-        explicit_bzero(text, RL_MAX_INPUT); /* passwords */
-    free(text);
 }
 
 void servers_close(rl_client *client)
@@ -355,18 +407,6 @@ static const char *source_path(char path[PATH_MAX])
         access(path, F_OK) != 0)
         snprintf(path, PATH_MAX, "/etc/redlatch/%s.conf", settings.source);
     return path;
-}
-
-/* A pipe is empty by now, and the name of a descriptor means something else in another process. */
-static bool can_be_read_again(const char *path)
-{
-    static const char *const descriptors[] = {"/dev/stdin", "/dev/fd/", "/proc/self/"};
-    struct stat info;
-
-    for (size_t i = 0; i < sizeof descriptors / sizeof *descriptors; i++)
-        if (strncmp(path, descriptors[i], strlen(descriptors[i])) == 0)
-            return false;
-    return stat(path, &info) == 0 && S_ISREG(info.st_mode);
 }
 
 void servers_describe(char ret[INHERIT_SIZE])
