@@ -401,6 +401,22 @@ static void watch_restores_the_terminal(void **state)
     ts_equal(close_terminal(), 0);
 }
 
+/* Also after `bg`, which leaves it stopped again as it sets the terminal. */
+static void a_suspended_watch_can_be_killed(void **state)
+{
+    static const char script[] = "\"$0\" status --watch 'none*'; job=$(jobs -p); stty tostop\n"
+                                 "[ $1 = 0 ] || { bg; wait %1; }; kill %1; while kill -0 $job; do sleep 0.05; done 2>/dev/null\n"
+                                 "stty -a | grep -q -e -tostop || echo go''ne";
+    (void)state;
+    for (int background = 0; background < 2; background++) {
+        open_terminal("bash", "-mc", script, TOOL, background ? "1" : "0");
+        sees("0 locks");
+        type("\x1a");
+        sees("gone");
+        ts_equal(close_terminal(), 0);
+    }
+}
+
 /* With SIGHUP ignored, as under nohup, it notices by itself. SIGTERM then races with that. */
 static void watch_ends_with_its_terminal(void **state)
 {
@@ -424,5 +440,5 @@ static void watch_ends_with_its_terminal(void **state)
 TOOL_MAIN(4, "terminal", ts_test(a_wait_keeps_one_line_current), ts_test(a_grace_period_comes_first),
           ts_test(watch_follows_the_locks), ts_test(watch_is_light_and_says_what_is_missing), ts_test(tables_fit),
           ts_test(findings_and_help_break_between_words), ts_test(a_wait_in_the_background_says_one_line),
-          ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal),
+          ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal), ts_test(a_suspended_watch_can_be_killed),
           ts_test(watch_notices_the_end_of_a_grace_period), ts_test(a_grace_period_is_found_on_any_shard))

@@ -18,6 +18,7 @@ enum { LEAVING = sizeof leaving / sizeof *leaving };
 
 static struct termios saved;
 static bool has_keyboard, ended;
+static volatile sig_atomic_t entered;
 static struct sigaction before[LEAVING];
 
 static void put(const char *text)
@@ -35,14 +36,25 @@ static void enter(void)
     raw.c_cc[VTIME] = 0;
     if (has_keyboard)
         tcsetattr(STDIN_FILENO, TCSANOW, &raw);
+    entered = 1;
     put("\033[?1049h\033[?25l");
 }
 
+/* In the background, as after Ctrl-Z and `kill %1`, the modes are the shell's, and SIGTTOU must not stop us on the way out. */
 static void leave(void)
 {
-    put("\033[?25h\033[?1049l");
-    if (has_keyboard)
+    pid_t foreground = tcgetpgrp(STDIN_FILENO);
+    sigset_t output, mask;
+
+    sigemptyset(&output);
+    sigaddset(&output, SIGTTOU);
+    pthread_sigmask(SIG_BLOCK, &output, &mask);
+    if (entered)
+        put("\033[?25h\033[?1049l");
+    entered = 0;
+    if (has_keyboard && (foreground <= 0 || foreground == getpgrp()))
         tcsetattr(STDIN_FILENO, TCSANOW, &saved);
+    pthread_sigmask(SIG_SETMASK, &mask, NULL);
 }
 
 /* Lets the signal do what it does by default. Only SIGTSTP comes back from that. */
