@@ -60,6 +60,24 @@ static void operands_are_not_misread(void **state)
     ts_del(server, "rl:job");
 }
 
+static void spellings_of_flock(void **state)
+{
+    (void)state;
+    says("a b\n", "run", "-e", "flock", "-c", "echo a $0 | sed s/sh/b/");
+    says("hi\n", "run", "--exclusive", "flock", "--command", "echo hi");
+    says("hi\n", "elect", "flock", "-c", "echo hi");
+    expect(64, "single argument", "run", "flock", "-c", "echo", "hi");
+    expect(64, "COMMAND", "run", "flock", "-c");
+    expect(64, "missing NAME", "run", "--", "sh", "-c", "echo hi");
+    expect(127, "-c", "run", "flock", "--", "-c", "echo hi");
+    expect(64, "cannot be combined", "run", "-e", "--shared", "flock", "true");
+    ts_set_px(server, "rl:flock", DIGITS, 0);
+    expect(75, "held", "run", "--nb", "flock", "true");
+    expect(9, "held", "run", "--nonblocking", "--conflict-exit-code", "9", "flock", "true");
+    expect(9, "held", "--conflict-exit-code", "9", "lock", "-et", "1m", "--nb", "flock");
+    ts_del(server, "rl:flock");
+}
+
 static void files_as_editors_save_them(void **state)
 {
     (void)state;
@@ -388,6 +406,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ts_test(waiting_gives_up_on_errors),
         ts_test(operands_are_not_misread),
+        ts_test(spellings_of_flock),
         ts_test(files_as_editors_save_them),
         ts_test(a_url_in_place_of_a_file_is_not_shown),
         ts_test(a_query_does_not_override_verify_full),

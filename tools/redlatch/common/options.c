@@ -28,8 +28,8 @@ enum kind {
 };
 
 struct row {
-    char letter; /* or 0 */
-    const char *word, *argument, *help;
+    char letter;                        /* or 0 */
+    const char *word, *argument, *help; /* help: NULL = another spelling of flock(1), which only the manual lists */
     int commands;
     enum kind kind;
     size_t field;
@@ -42,12 +42,15 @@ struct row {
 static const struct row rows[] = {
     {'n', "no-wait", NULL, "fail rather than wait if the lock is held", RUN | LOCK, SET, AT(wait_ms), 0, 0},
     {0, "nonblock", NULL, "same as --no-wait", RUN | LOCK, SET, AT(wait_ms), 0, 0},
+    {0, "nonblocking", NULL, NULL, RUN | LOCK, SET, AT(wait_ms), 0, 0},
+    {0, "nb", NULL, NULL, RUN | LOCK, SET, AT(wait_ms), 0, 0},
     {'w', "wait", "TIME", "give up after TIME (default: forever)", RUN | LOCK | WAIT, PATIENCE, AT(wait_ms), 0, LONGEST},
     {0, "timeout", "TIME", "same as --wait", RUN | LOCK | WAIT, PATIENCE, AT(wait_ms), 0, LONGEST},
     {'t', "ttl", "TIME", "lease time, renewed while COMMAND runs (default: 30s)", RUN, DURATION, AT(ttl_ms), 2000, LONGEST},
     {'t', "ttl", "TIME", "lease time, renewed while leading (default: 15s)", ELECT, DURATION, AT(ttl_ms), 2000, LONGEST},
     {'t', "ttl", "TIME", "time until the lock expires (required)", LOCK | EXTEND, DURATION, AT(ttl_ms), RL_MIN_TTL_MS, LONGEST},
     {'x', "exclusive", NULL, "take the exclusive lock (the default)", RUN | LOCK, SET, AT(exclusive), 1, 0},
+    {'e', "exclusive", NULL, NULL, RUN | LOCK, SET, AT(exclusive), 1, 0},
     {0, "shared", NULL, "take a read lock, which excludes only the exclusive lock", RUN | LOCK, SET, AT(shared), 1, 0},
     {0, "permits", "K", "take one of the K permits of a semaphore", RUN | LOCK, NUMBER, AT(permits), 1, RL_MAX_PERMITS},
     {0, "reenter", NULL, "use the lock of an enclosing run, if it holds NAME", RUN, SET, AT(reenter), 1, 0},
@@ -75,6 +78,7 @@ static const struct row rows[] = {
      0},
     {0, "export-token", NULL, "pass REDLATCH_TOKEN to COMMAND", RUN, SET, AT(export_token), 1, 0},
     {'E', "exit-busy", "N", "exit status if the lock is held (default: 75)", RUN | LOCK, NUMBER, AT(exit_busy), 0, 255},
+    {0, "conflict-exit-code", "N", NULL, RUN | LOCK, NUMBER, AT(exit_busy), 0, 255},
     {0, "exit-lost", "N|child", "exit status if the lock is lost (default: 79; child: COMMAND's)", RUN, CODE, AT(exit_lost), 0,
      255},
     {0, "status-fd", "N", "write a one-line result to file descriptor N", RUN | ELECT, NUMBER, AT(status_fd), 1, 1000000},
@@ -412,7 +416,7 @@ void options_print(enum command command)
     for (size_t i = 0; i < ROWS; i++) {
         const struct row *row = &rows[i];
         char left[64];
-        if (!(row->commands & command))
+        if (!(row->commands & command) || !row->help)
             continue;
         if (row->field == AT(urls) || row->field == AT(ca_file))
             puts(row->field == AT(urls) ? "\nServer options:" : "\nTLS options, for rediss:// URLs:");

@@ -204,7 +204,7 @@ static struct end_message conclude(const struct front *f)
 
 /* ---- The start ----------------------------------------------------------------------------------------------------------------- */
 
-/* NAME [--] COMMAND [ARGUMENT...] */
+/* NAME [--] COMMAND [ARGUMENT...], or as with flock(1), NAME -c STRING */
 static bool read_operands(struct run *run, const struct options *options)
 {
     static char shell[] = "sh", flag[] = "-c";
@@ -214,12 +214,13 @@ static bool read_operands(struct run *run, const struct options *options)
     run->name = operands[0];
     run->command = run->name ? operands + 1 : operands;
     bool marked = *run->command && !strcmp(*run->command, "--");
-    run->command += marked;
+    bool is_string = *run->command && (!strcmp(*run->command, "-c") || !strcmp(*run->command, "--command"));
+    run->command += marked || is_string;
     if (!run->name || !*run->command)
         return say("%s: expected a NAME and a COMMAND; see 'redlatch help'", run->elects ? "elect" : "run"), false;
     if (!marked && **run->command == '-')
         return say("%s: options go before the NAME; put '--' before a command that starts with '-'", *run->command), false;
-    if (!options->by_shell)
+    if (!options->by_shell && !is_string)
         return true;
     if (run->command[1])
         return say("-c takes the COMMAND as a single argument; quote it"), false;
