@@ -283,10 +283,12 @@ static void forking_command_loses_its_lock(void **state)
 static void both_processes_stopped(void **state)
 {
     (void)state;
+    /* NOLINTNEXTLINE(bugprone-suspicious-missing-comma): WRITER joins literals */
     struct tool tool = start("run", "-t", "10s", "both", WRITER("both"));
 
     await_text(&tool, "ready");
     pid_t keeper = child_of(tool.child.pid);
+    ts_check(keeper, "no keeper");
     kill(tool.child.pid, SIGSTOP);
     kill(keeper, SIGSTOP);
     check_ends_before_its_lease("both");

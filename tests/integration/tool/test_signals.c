@@ -214,10 +214,12 @@ static void check_waiting(const char *command, size_t ending)
     }
     waiter = start_job(TOOL, command, "waits", COUNT(0));
     await_waiting(waiter.child.pid);
+    pid_t keeper = child_of(waiter.child.pid);
+    ts_check(keeper, "no keeper");
     for (size_t i = ending; i < sizeof numbers / sizeof *numbers; i++) {
         kill(waiter.child.pid, numbers[i]);
         kill(-waiter.child.pid, numbers[i]);
-        kill(child_of(waiter.child.pid), numbers[i]); /* as killall and systemctl kill do */
+        kill(keeper, numbers[i]); /* as killall and systemctl kill do */
     }
     ts_check(ts_eventually(SOON, has_taken_its_signals, &waiter.child.pid), "signals stay pending");
     ts_equal(counted(&holder), 0);
@@ -322,6 +324,7 @@ static pid_t await_waiting_under_a_shell(struct tool *terminal)
 {
     await_waiting(terminal->child.pid);
     pid_t front = child_of(terminal->child.pid);
+    ts_check(front, "the tool has ended");
     await_waiting(front);
     return front;
 }
