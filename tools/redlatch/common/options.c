@@ -50,7 +50,7 @@ static const struct row rows[] = {
     {'t', "ttl", "TIME", "lease time, renewed while leading (default: 15s)", ELECT, DURATION, AT(ttl_ms), 2000, LONGEST},
     {'t', "ttl", "TIME", "time until the lock expires (required)", LOCK | EXTEND, DURATION, AT(ttl_ms), RL_MIN_TTL_MS, LONGEST},
     {'x', "exclusive", NULL, "take the exclusive lock (the default)", RUN | LOCK, SET, AT(exclusive), 1, 0},
-    {'e', "exclusive", NULL, NULL, RUN | LOCK, SET, AT(exclusive), 1, 0},
+    {'e', "exclusive", NULL, NULL, LOCK | RUN, SET, AT(exclusive), 1, 0},
     {0, "shared", NULL, "take a read lock, which excludes only the exclusive lock", RUN | LOCK, SET, AT(shared), 1, 0},
     {0, "permits", "K", "take one of the K permits of a semaphore", RUN | LOCK, NUMBER, AT(permits), 1, RL_MAX_PERMITS},
     {0, "reenter", NULL, "use the lock of an enclosing run, if it holds NAME", RUN, SET, AT(reenter), 1, 0},
