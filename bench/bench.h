@@ -14,7 +14,7 @@ struct bench {
     bool quick;    /* the cases and times that are enough to find a fault */
     bool headline; /* only the cases of the main goals */
     int tries;
-    int core;               /* for gated figures: -1 = the last one */
+    int core;               /* for timed figures: -1 = the last one */
     const char *urls;       /* NULL: own servers */
     int counts[MAX_COUNTS]; /* of servers: what --nodes says, 0 at the end; none = all */
     long locks, seconds;    /* of the scenario renew */

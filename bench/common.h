@@ -31,7 +31,7 @@ double heap_bytes(void);   /* in use, the allocator's own overhead included */
 
 /* Puts this process, and all that it starts from now on, on one core; -1 means the last one it may use. Returns the core. A PING
  * costs several times as much across cores as on one, and a run falls into one or the other by luck: unpinned figures are
- * worthless as a gate. */
+ * worthless. */
 int pin_to_core(int core);
 void unpin(void); /* on all cores that it could use before the first pin_to_core */
 

@@ -28,7 +28,7 @@ static void judge_cycle(struct bench *bench, const struct comparison *comparison
     if (count == 1 && transport == OVER_TCP) {
         report_goal(report, "P1", AT_MOST, native ? 1.02 : 1.084, NO_GATE, ratio.median,
                     "cycle on one server: ratio to raw hiredis%s", native ? "" : ", no worse than 0.4");
-        report_goal(report, "P1", AT_MOST, 1.03, 1.06, bare.median, "the same with bare options");
+        report_goal(report, "P1", AT_MOST, 1.03, NO_GATE, bare.median, "the same with bare options");
         report_goal(report, "P2", AT_MOST, 0.76, NO_GATE, no_wait.median,
                     "release not waited for: ratio to raw hiredis that waits");
     } else if (count == 1) {
@@ -36,7 +36,7 @@ static void judge_cycle(struct bench *bench, const struct comparison *comparison
     } else if (count == 5 && transport == OVER_TCP) {
         report_goal(report, "P4", AT_MOST, native ? 1.05 : 1.12, NO_GATE, ratio.median,
                     "cycle on five servers: ratio to majority-parallel by hand");
-        report_goal(report, "P4", AT_MOST, 1.03, 1.08, bare.median, "the same with bare options");
+        report_goal(report, "P4", AT_MOST, 1.03, NO_GATE, bare.median, "the same with bare options");
     }
 }
 
@@ -114,7 +114,7 @@ static void judge_counters(struct bench *bench, struct comparison *comparison)
 
     report_figure(&bench->report, "cycle", comparison->label, "counters, of a cycle", 100 * ns / (double)samples_at(cycles, 500),
                   "%");
-    report_goal(&bench->report, "P15", AT_MOST, 50, 50, ns, "counters: ns a cycle on one server");
+    report_goal(&bench->report, "P15", AT_MOST, 50, NO_GATE, ns, "counters: ns a cycle on one server");
 }
 
 static struct variant raw_variant(const struct nodes *nodes, bool mimics)

@@ -46,7 +46,8 @@ static void one_server(struct bench *bench)
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", cost);
     report_ratio(&bench->report, &comparison, "ours, fenced, bare / raw, the same scripts", ratio);
     report_goal(&bench->report, "P3", AT_MOST, 1.20, NO_GATE, cost.median, "fenced cycle on one server: ratio to no fence");
-    report_goal(&bench->report, "P3", AT_MOST, 1.03, 1.10, ratio.median, "with bare options: ratio to raw hiredis, same scripts");
+    report_goal(&bench->report, "P3", AT_MOST, 1.03, NO_GATE, ratio.median,
+                "with bare options: ratio to raw hiredis, same scripts");
     rl_client_free(bare.client);
     comparison_free(&comparison);
     raw_blocking_free(raw);

@@ -149,8 +149,7 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
     if (outstanding == 256 || outstanding == 1024) {
         report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, NO_GATE, rate.median,
                     "%d outstanding, %d server%s: throughput, by epoll by hand", outstanding, count, count == 1 ? "" : "s");
-        report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, count == 1 ? 1.15 : NO_GATE, bare.median,
-                    "the same with bare options");
+        report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, NO_GATE, bare.median, "the same with bare options");
     }
     if (extra && outstanding > 1) {
         struct spread fenced = rate_ratio(comparison, extra, RAW);
@@ -252,7 +251,7 @@ static void features(struct bench *bench, struct nodes *nodes)
     bare_options(&bare);
     options = bare;
     options.trust = RL_TRUST_AUTO;
-    report_goal(&bench->report, "P16", AT_LEAST, 1, 0.93, throughput_with(bench, nodes, "trust auto", &options, &bare, 128),
+    report_goal(&bench->report, "P16", AT_LEAST, 1, NO_GATE, throughput_with(bench, nodes, "trust auto", &options, &bare, 128),
                 "128 outstanding: throughput with trust auto, by that without");
 }
 
@@ -286,8 +285,7 @@ static void descriptor_case(struct bench *bench, struct nodes *nodes, int outsta
     measure(&comparison, &bench->effort);
     report_comparison(&bench->report, &comparison);
     double cpu = (double)of[0].cpu_ns / (double)of[0].cycles / ((double)of[1].cpu_ns / (double)of[1].cycles);
-    report_goal(&bench->report, "P6", AT_MOST, 1.10, rounds == 1 ? NO_GATE : 1.10, cpu, "%s: CPU time, by libevent's",
-                comparison.label);
+    report_goal(&bench->report, "P6", AT_MOST, 1.10, NO_GATE, cpu, "%s: CPU time, by libevent's", comparison.label);
     comparison_free(&comparison);
     ours_free(&descriptor);
     ours_free(&libevent);

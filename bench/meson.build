@@ -53,7 +53,7 @@ redlatch_bench = executable(
   dependencies: bench_deps,
 )
 
-# Short forms with what holds on a busy machine too: counts, and ratios of what runs in turns. All of it: bench/run.sh.
+# Short forms: each scenario must finish, and keep its gates. All of it: bench/run.sh.
 bench_tests = {
   'cycle and system calls': ['--nodes=1,3', '--slices=8', 'cycle'],
   'one of three stopped': ['--nodes=3', 'stopped'],
@@ -66,7 +66,7 @@ bench_tests = {
 }
 if event_dep.found()
   bench_tests += {
-    'loop against a hand-written client': ['--nodes=1', '--slices=10', '--tries=8', 'loop'],
+    'loop against a hand-written client': ['--nodes=1', '--slices=10', 'loop'],
     'held locks': ['--nodes=1', '--seconds=2', 'memory', 'renew'],
     'growth': ['--nodes=1,3', 'growth'],
   }

@@ -11,7 +11,8 @@
 enum { MAX_GOALS = 128 };
 enum relation { AT_MOST, AT_LEAST };
 
-/* A figure that was promised, or is wanted. Without a gate, missing the goal is told and nothing more. */
+/* A figure that was promised, or is wanted. Without a gate, missing the goal is told and nothing more.
+ * A timed ratio has no gate: noise would decide the exit status. */
 enum { NO_GATE = -1 };
 struct goal {
     const char *id; /* of the table of goals: "P1" */

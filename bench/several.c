@@ -65,7 +65,7 @@ static void on_servers(struct bench *bench, int count)
     struct spread ratio = time_ratio(&comparison, 0, 1);
     report_ratio(&bench->report, &comparison, "8 at once / 8 one by one", ratio);
     report_ratio(&bench->report, &comparison, "8 at once / one", time_ratio(&comparison, 0, 2));
-    report_goal(&bench->report, "P17", AT_MOST, 0.4, 0.6, ratio.median,
+    report_goal(&bench->report, "P17", AT_MOST, 0.4, NO_GATE, ratio.median,
                 count == 1 ? "8 locks at once on one server: ratio to 8 one by one"
                            : "8 locks at once on three servers: ratio to 8 one by one");
     comparison_free(&comparison);

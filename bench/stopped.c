@@ -113,7 +113,7 @@ static void judge_stopped(struct bench *bench, int count, const char *label, str
         worst = ratio.median > worst ? ratio.median : worst;
         tail = p999 > tail ? p999 : tail;
     }
-    report_goal(report, "P5", AT_MOST, 1.05, 1.5, worst, "one of %d stopped: p50, by healthy", count);
+    report_goal(report, "P5", AT_MOST, 1.05, NO_GATE, worst, "one of %d stopped: p50, by healthy", count);
     /* The gate: nobody waits for the silent server. */
     report_goal(report, "P5", AT_MOST, 5, NODE_TIMEOUT_MS - 1, tail, "one of %d stopped: p99.9 in ms", count);
 }

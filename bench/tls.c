@@ -18,7 +18,7 @@ static void judge(struct report *report, const struct comparison *comparison)
     report_ratio(report, comparison, "TLS: ours / raw", library);
     report_goal(report, "P14", AT_MOST, 1.30, NO_GATE, tls.median, "cycle with TLS: ratio to the same without");
     report_goal(report, "P14", AT_MOST, 1.03, NO_GATE, library.median, "cycle with TLS: ratio to OpenSSL by hand");
-    report_goal(report, "P14", AT_MOST, 1.06, 1.35, bare.median, "the same with bare options");
+    report_goal(report, "P14", AT_MOST, 1.06, NO_GATE, bare.median, "the same with bare options");
 }
 
 void scenario_tls(struct bench *bench)

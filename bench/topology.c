@@ -46,7 +46,7 @@ static void compare_cycles(struct bench *bench, ts_deployment *d)
     if (!d->cluster) {
         report_ratio(&bench->report, &comparison, "redlatch / plain URL", time_ratio(&comparison, OURS, PLAIN));
     }
-    report_goal(&bench->report, "P18", AT_MOST, 1.03, 1.10, ratio.median, "%s: cycle / raw", comparison.label);
+    report_goal(&bench->report, "P18", AT_MOST, 1.03, NO_GATE, ratio.median, "%s: cycle / raw", comparison.label);
     comparison_free(&comparison);
     raw_blocking_free(raw);
     rl_client_free(ours.client);

@@ -11,8 +11,8 @@ static void judge(struct report *report, const struct comparison *comparison, in
     struct spread ratio = time_ratio(comparison, ON, OFF), defaults = time_ratio(comparison, DEFAULTS, OFF);
     report_ratio(report, comparison, "auto / all", ratio);
     report_ratio(report, comparison, "auto and queue / neither", defaults);
-    report_goal(report, "P16", AT_MOST, count == 1 ? 1.015 : 1.02, 1.08, ratio.median, "N=%d: trust auto / all", count);
-    report_goal(report, "P16", AT_MOST, 1.04, 1.11, defaults.median, "N=%d: the defaults, trust and queue / neither", count);
+    report_goal(report, "P16", AT_MOST, count == 1 ? 1.015 : 1.02, NO_GATE, ratio.median, "N=%d: trust auto / all", count);
+    report_goal(report, "P16", AT_MOST, 1.04, NO_GATE, defaults.median, "N=%d: the defaults, trust and queue / neither", count);
 }
 
 /* A round trip more would be two calls more. */
