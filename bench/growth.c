@@ -242,20 +242,13 @@ static void tell(struct bench *bench, const char *kind, const long sizes[SIZES],
     }
 }
 
-static void flush(struct nodes *nodes)
-{
-    for (int i = 0; i < nodes->count; i++)
-        freeReplyObject(redisCommand(nodes->control[i], "FLUSHALL"));
-}
-
 static void held_case(struct bench *bench)
 {
     double least[SIZES][PROBE_KINDS];
     struct nodes nodes;
     long sizes[SIZES];
     sizes_of(bench, 100000, sizes);
-    if (!bench_open(bench, "growth", &nodes, 1, OVER_TCP))
-        return;
+    nodes_open(&nodes, 1, OVER_TCP, NULL); /* an own server: it is flushed */
     struct crowd *crowd = crowd_of(nodes.urls, sizes[SIZES - 1]);
     for (int i = 0; i < SIZES; i++) {
         hold(crowd, sizes[i]);
@@ -265,7 +258,7 @@ static void held_case(struct bench *bench)
         memcpy(least[i], crowd->least, sizeof least[i]);
     }
     crowd_free(crowd);
-    flush(&nodes);
+    nodes_flush(&nodes);
     nodes_close(&nodes);
     tell(bench, "held", sizes, least);
 }
@@ -287,7 +280,7 @@ static void owed_case(struct bench *bench)
         memcpy(least[i], crowd->least, sizeof least[i]);
         refuse_writes(&nodes, false);
         crowd_free(crowd);
-        flush(&nodes);
+        nodes_flush(&nodes);
     }
     nodes_close(&nodes);
     tell(bench, "owed", sizes, least);

@@ -51,7 +51,7 @@ static _Noreturn void usage(const char *program, int status)
             "  --quick            few cases and short: finds faults, not per cents\n"
             "  --headline         only the main goals, with fewer slices: about two minutes\n"
             "  --nodes=N,N...     only the cases with so many servers (--quick: 1,5)\n"
-            "  --urls=URL,URL...  these servers (redis://host:port, unix:///path) instead of own ones\n"
+            "  --urls=URL,URL...  these servers (redis://host:port, unix:///path) where a scenario only takes locks\n"
             "  --repetitions=7    how often each ratio is taken (1 .. %d; --quick: 3)\n"
             "  --slices=25        of %d ms, of each variant in a repetition (--quick: 3)\n"
             "  --core=N           where client and servers run for timed figures; default: the last allowed core\n"

@@ -76,4 +76,7 @@ foreach name, args : bench_tests
   test(name, redlatch_bench, args: short_form + args, suite: 'bench', is_parallel: false, timeout: 240)
 endforeach
 test('counts', redlatch_bench, args: ['--quick', '--nodes=1,3', '--tries=3', 'counts'], suite: 'counts', timeout: 240)
+if event_dep.found()
+  test('given servers', files('given_servers.sh'), args: redlatch_bench, suite: 'bench', timeout: 240)
+endif
 benchmark('redlatch-bench', redlatch_bench, timeout: 1800)

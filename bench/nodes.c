@@ -99,6 +99,15 @@ void nodes_close(struct nodes *nodes)
     free(nodes->given);
 }
 
+void nodes_flush(struct nodes *nodes)
+{
+    for (int i = 0; i < nodes->count; i++) {
+        if (!nodes->own[i])
+            die("a server of --urls is not ours to flush");
+        freeReplyObject(redisCommand(nodes->control[i], "FLUSHALL"));
+    }
+}
+
 static redisReply *ask(redisContext *control, const char *question)
 {
     redisReply *reply = redisCommand(control, question);

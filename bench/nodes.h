@@ -23,6 +23,8 @@ struct nodes {
  * transport the first is used for a single one, else the last `count`. false: there are fewer of them. Own servers run on the cores that this process is on. */
 bool nodes_open(struct nodes *nodes, int count, enum transport transport, const char *given);
 void nodes_close(struct nodes *nodes);
+/* Empties the servers. It ends the program rather than touch one that was given. */
+void nodes_flush(struct nodes *nodes);
 
 /* Adds the URL of an address to a list. */
 void urls_add(char urls[URLS_ROOM], const struct address *address);

@@ -139,8 +139,7 @@ static double hold(struct bench *bench, struct nodes *nodes, uint32_t batch, str
         rl_lock_free(keeper.locks[i]);
     free(keeper.locks);
     event_base_free(keeper.base);
-    for (int i = 0; i < nodes->count; i++)
-        freeReplyObject(redisCommand(nodes->control[i], "FLUSHALL"));
+    nodes_flush(nodes);
     return heap;
 }
 
@@ -165,8 +164,7 @@ static void renew_case(struct bench *bench, int count, double goal)
     struct nodes nodes;
     struct window batched, single;
     char label[64];
-    if (!bench_open(bench, "renew", &nodes, count, OVER_TCP))
-        return;
+    nodes_open(&nodes, count, OVER_TCP, NULL); /* own servers: they are flushed */
     double heap = hold(bench, &nodes, 0, &batched);
     snprintf(label, sizeof label, "N=%d, %ld locks, batches", count, bench->locks);
     tell(bench, label, &batched, count);

@@ -2,13 +2,23 @@
 # SPDX-License-Identifier: MIT
 # Measures redlatch against the raw limit in every scenario, and prints each goal as "id, goal, measured, met or short".
 #
-# usage: bench/run.sh [OPTION]... [SCENARIO]...     the options of redlatch-bench, which prints them on --help; --quick for a look
+# usage: bench/run.sh [OPTION]... [SCENARIO]...
+#   --quick, --headline   few short cases, or only the main goals: about two minutes
+#   --nodes=N,N...        only the cases with so many servers
+#   --urls=URL,URL...     these servers, where a scenario only takes locks; they are saturated, but never erased or stopped
+#   --json=FILE           writes the results there too
+# bench/README.md lists the scenarios; after a build, build/bench/bench/redlatch-bench --help lists all options.
+# To measure your own servers, use `redlatch bench` instead.
 #
 # The servers are those of bench/compose.yaml where all six answer, else redis-servers of its own (RL_TEST_SERVER names
 # another binary). Without arguments it then compares other libraries (bench/peers/run.py).
 # Exit: 0 all gates are kept, 1 one is missed or something failed, 77 skipped with a reason.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+if [[ " $* " == *' --help '* || " $* " == *' -h '* ]]; then
+    sed -n '3,/^set /s/^# \{0,1\}//p' bench/run.sh
+    exit
+fi
 # shellcheck source=tests/packages.sh
 . tests/packages.sh
 packages_need gcc libc6-dev pkg-config meson ninja-build libhiredis-dev libevent-dev libcmocka-dev redis-server

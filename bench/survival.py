@@ -62,7 +62,7 @@ class Deployment:
         self.stack.callback(process.kill)
         self.processes.append(process)
         self.ports.append(port)
-        await_that(lambda: "PONG" in cli(port, "ping"))
+        await_that(lambda: f"process_id:{process.pid}" in cli(port, "info", "server").split())  # not another server on that port
         return port
 
     def start_cluster(self, detection_ms: int) -> str:

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# The scenarios that flush their servers leave those of --urls alone.
+# usage: given_servers.sh REDLATCH-BENCH
+set -euo pipefail
+# shellcheck source=tests/system/fleet/servers.sh
+. "$(dirname "$0")/../tests/system/fleet/servers.sh"
+servers_start 1 tcp
+read -ra address <<<"${SERVER_CLI[0]}"
+[ "$(redis-cli "${address[@]}" set customer kept)" = OK ]
+"$1" --quick --nodes=1 --locks=200 --seconds=1 --urls="${SERVER_URLS[0]}" renew growth
+[ "$(redis-cli "${address[@]}" get customer)" = kept ] || { echo 'the bench has erased a given server' && exit 1; }
