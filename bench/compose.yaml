@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: MIT
-# One server and five independent ones for bench/run.sh:
+# One server and five independent ones for `redlatch bench` and bench/run.sh:
 #
 #   docker compose -f bench/compose.yaml up -d      and afterwards: down
+#   redis://127.0.0.1:6390
+#   redis://127.0.0.1:6391,redis://127.0.0.1:6392,redis://127.0.0.1:6393,redis://127.0.0.1:6394,redis://127.0.0.1:6395
 #
 # They share a core and the host's network (what is measured is redlatch, not the bridge). bench/run.sh puts the client on the same
 # core: CORE, 0 by default, is to be the same for both.
 #
-# The profiles add a Sentinel service and a cluster, to measure an application against them. The bench itself kills primaries and
+# The profiles add a Sentinel service and a cluster, to measure an application against them. bench/run.sh kills primaries and
 # moves slots, so it starts private ones.
 #
 #   docker compose -f bench/compose.yaml --profile sentinel up -d    redis+sentinel://127.0.0.1:26390,127.0.0.1:26391,127.0.0.1:26392/locks

@@ -21,7 +21,7 @@ from pathlib import Path
 LIB = Path(__file__).resolve().parents[2] / "lib"
 TOOL = LIB.parent / "tools/redlatch"
 
-TOOL_FOLDERS = ["terminal", "common", "inspect", "run", "maintenance", "main.c"]
+TOOL_FOLDERS = ["terminal", "common", "inspect", "run", "bench", "maintenance", "main.c"]
 
 CORE = ["os", "core", "proto", "env", "conn", "topology", "lock", "engine", "io", "api"]
 

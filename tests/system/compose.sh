@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# Validates bench/compose.yaml with docker-compose, runs its commands as plain processes, and benches each URL that it or the README
+# gives. The ports are fixed, so this happens in a network namespace of its own.
+# usage: compose.sh TOOL
+set -euo pipefail
+tool=$(realpath "$1")
+cd "$(dirname "$0")/../.."
+if [ "${2-}" != --inside ]; then
+    # shellcheck source=tests/packages.sh
+    . tests/packages.sh
+    command -v docker-compose >/dev/null || PATH=$PATH:$(conda_package docker-compose) || { echo 'SKIP: no docker-compose' && exit 77; }
+    unshare -rn ip link set lo up || { echo 'SKIP: this machine allows no network namespace' && exit 77; }
+    exec unshare -rn tests/system/compose.sh "$tool" --inside
+fi
+ip link set lo up
+# shellcheck source=tests/system/fleet/servers.sh
+. tests/system/fleet/servers.sh
+
+# One line for each service. Compose prints a literal $ as $$.
+docker-compose -f bench/compose.yaml --profile sentinel --profile cluster config --format json | python3 -c '
+import json, shlex, sys
+for name, service in json.load(sys.stdin)["services"].items():
+    assert service["network_mode"] == "host", name
+    variables = [f"{key}={value}" for key, value in service.get("environment", {}).items()]
+    print(name, shlex.join(["env", *variables, *service["command"]]).replace("$$", "$"))' >"$servers_dir/services"
+
+eventually() {
+    local end=$((SECONDS + 60))
+    until "$@" >"$servers_dir/said" 2>&1; do
+        [ "$SECONDS" -lt "$end" ] || { cat "$servers_dir/said" && echo "failed: $*" && exit 1; }
+        sleep 0.2
+    done
+}
+
+while read -r name command; do
+    [ "$name" != create-cluster ] || { create=$command && continue; }
+    mkdir "$servers_dir/$name"
+    (cd "$servers_dir/$name" && exec sh -c "exec $command" >log 2>&1 </dev/null) &
+    server_pids+=($!)
+    disown
+done <"$servers_dir/services"
+eventually sh -c "$create" # as its restart policy does
+
+mapfile -t urls < <(grep -hoE 'redis(\+[a-z]+)?://127[^ ]+:(639|2639|640)[0-9][^ ]*|redis://127.0.0.1:6390' bench/compose.yaml README.md)
+[ ${#urls[@]} -ge 4 ] || { echo "too few URLs: ${urls[*]}" && exit 1; }
+for url in "${urls[@]}"; do
+    eventually "$tool" run -n --urls "$url" ready -- true
+    "$tool" bench --json --duration 1s --urls "$url"
+done
+kill -0 "${server_pids[@]}"
+echo "${#server_pids[@]} servers run, and ${#urls[@]} URLs grant locks"

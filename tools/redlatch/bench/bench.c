@@ -1,0 +1,399 @@
+/* SPDX-License-Identifier: MIT */
+/* bench.c - redlatch bench: threads, each with a client of its own, take and release locks, and check each other's grants. */
+#include "common/cancel.h"
+#include "common/cause.h"
+#include "common/commands.h"
+#include "common/servers.h"
+#include "terminal/json.h"
+#include "terminal/say.h"
+#include "terminal/wrap.h"
+
+#include <redlatch_log.h>
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/param.h>
+#include <sys/random.h>
+#include <sys/resource.h>
+#include <time.h>
+#include <unistd.h>
+
+/* With holds of DRILL_MS, waiters look every POLL_MS: one that sleeps in a lost queue would not ask while the holder is still there. */
+enum { DRILL_MS = 1000, POLL_MS = 100, CAUSES = 16, STEPS = 64 };
+
+struct latencies {
+    int64_t count, max, buckets[STEPS * 64]; /* of microseconds, with STEPS buckets for each power of two */
+};
+
+static struct worker {
+    pthread_t thread;
+    rl_client *client;
+    rl_report *report;
+    rl_lock *held;             /* from the grant until just before the release */
+    int64_t locks, failing_us; /* failing_us: when its errors began; 0 while the servers answer */
+} * workers;
+
+static struct name {
+    int64_t granted_us, fences[RL_MAX_PERMITS]; /* the last grant; the highest token of each permit, or of the lock */
+} * names;
+
+static const struct options *flags;
+static uint64_t run_id;
+static int64_t start_us;
+static int stop_fd; /* readable once the run is to end */
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards tally, names and each worker's `held` */
+static struct {
+    int64_t stop_us, gap_us, outage_us, errors, lost, overlaps, stale, counts[CAUSES];
+    char causes[CAUSES][200];
+    struct latencies acquire, release;
+    rl_report *failure; /* of the last error, which was `rc` */
+    int rc;
+    _Atomic bool no_descriptors;
+} tally;
+
+/* ---- Counting and checking ---- */
+
+static int64_t elapsed_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000 - start_us;
+}
+
+static void record(struct latencies *latencies, int64_t us)
+{
+    int64_t shift = 0;
+    while (us >> shift >= 2L * STEPS)
+        shift++;
+    latencies->buckets[shift * STEPS + (us >> shift)]++;
+    latencies->count++;
+    latencies->max = MAX(latencies->max, us);
+}
+
+static double percentile_ms(const struct latencies *latencies, int percent)
+{
+    int64_t at = 0;
+    for (int64_t seen = latencies->buckets[0]; seen * 100 < latencies->count * percent;)
+        seen += latencies->buckets[++at];
+    int64_t shift = MAX(at / STEPS - 1, 0);
+    return (double)((at - shift * STEPS) << shift) / 1000;
+}
+
+/* With a permit too many, two have the same number. The new handle needs time left, too: its thread may have been paused. */
+static void check_grant(const rl_lock *lock, int64_t name, const int64_t *fences_before)
+{
+    int permit = rl_lock_permit(lock), slot = MAX(permit, 0);
+    bool conflict = false;
+
+    for (int64_t i = name; i < flags->clients; i += flags->names)
+        conflict |= workers[i].held && rl_lock_permit(workers[i].held) == permit && rl_lock_remaining_ms(workers[i].held) > 0;
+    tally.overlaps += conflict && rl_lock_remaining_ms(lock) > 0;
+    tally.stale += flags->fence == RL_FENCE_QUORUM && rl_lock_fence(lock) <= fences_before[slot];
+    names[name].fences[slot] = MAX(names[name].fences[slot], rl_lock_fence(lock));
+}
+
+static void count_error(struct worker *worker, int rc, int64_t now_us)
+{
+    rl_node_result node = {.size = sizeof node};
+    rl_report *report = worker->report;
+    char cause[sizeof *tally.causes];
+    int at = 0;
+
+    snprintf(cause, sizeof cause, "%s", rl_strstatus(rc));
+    for (size_t i = 0; rl_report_node(report, i, &node) == RL_OK; i++) {
+        tally.no_descriptors |= node.sys_errno == EMFILE || node.sys_errno == ENFILE;
+        const char *text = *node.text || !node.sys_errno ? node.text : strerror(node.sys_errno);
+        if (node.outcome >= RL_NODE_ERROR && node.outcome <= RL_NODE_LATE)
+            snprintf(cause, sizeof cause, "%s%s%s", rl_stroutcome(node.outcome), *text ? ": " : "", text);
+    }
+    while (at < CAUSES - 1 && tally.counts[at] && strcmp(tally.causes[at], cause) != 0)
+        at++;
+    snprintf(tally.causes[at], sizeof cause, "%s", at < CAUSES - 1 ? cause : "other causes");
+    tally.counts[at]++;
+    tally.errors++;
+    worker->failing_us = worker->failing_us ? worker->failing_us : now_us;
+    tally.outage_us = MAX(tally.outage_us, now_us - worker->failing_us);
+    worker->report = tally.failure;
+    tally.failure = report;
+    tally.rc = rc;
+    if (!tally.acquire.count && ((rc != RL_E_NO_QUORUM && rc != RL_E_TOO_SLOW) || cause_is_permanent(report)))
+        eventfd_write(stop_fd, 1); /* the settings are wrong */
+}
+
+/* ---- The clients ---- */
+
+/* Returns false at once if the run is to end. */
+static bool pause_for(int64_t ms)
+{
+    return poll(&(struct pollfd){stop_fd, POLLIN, 0}, 1, (int)ms) <= 0;
+}
+
+static void on_event(rl_lock *lock, const rl_event *event, void *worker)
+{
+    if (!lock && event->status == RL_BUSY)
+        ((struct worker *)worker)->failing_us = 0;
+}
+
+/* Acquires, holds and releases. The mutex is locked before and after, but not during any of the three. */
+static int take_turn(struct worker *worker, const rl_request *request, int64_t name)
+{
+    int64_t fences_before[RL_MAX_PERMITS];
+    rl_lock *lock;
+
+    memcpy(fences_before, names[name].fences, (size_t)MAX(flags->permits, 1) * sizeof *fences_before);
+    pthread_mutex_unlock(&mutex);
+    int64_t began_us = elapsed_us();
+    int rc = rl_acquire_with(worker->client, request, worker->report, &lock);
+    int64_t ended_us = elapsed_us();
+    pthread_mutex_lock(&mutex);
+    if (rc != RL_OK)
+        return rc;
+    if (!flags->shared)
+        check_grant(lock, name, fences_before);
+    if (!tally.stop_us) {
+        record(&tally.acquire, ended_us - began_us);
+        tally.gap_us = MAX(tally.gap_us, ended_us - names[name].granted_us);
+        names[name].granted_us = MAX(names[name].granted_us, ended_us);
+        worker->locks++;
+    }
+    worker->failing_us = 0;
+    worker->held = lock;
+    pthread_mutex_unlock(&mutex);
+    if (flags->hold_ms)
+        pause_for(flags->hold_ms);
+    pthread_mutex_lock(&mutex);
+    worker->held = NULL;
+    pthread_mutex_unlock(&mutex);
+    began_us = elapsed_us();
+    rc = rl_release_with(lock, 0, worker->report);
+    ended_us = elapsed_us();
+    pthread_mutex_lock(&mutex);
+    record(&tally.release, ended_us - began_us);
+    tally.lost += rc == RL_LOST;
+    return rc;
+}
+
+/* With more names than clients, a worker takes its own names in turn. */
+static void *work(void *argument)
+{
+    struct worker *worker = argument;
+    int64_t first = (worker - workers) % flags->names;
+    char text[64];
+    rl_request request = {.size = sizeof request, .name = text, .ttl_ms = flags->ttl_ms, .wait_ms = RL_FOREVER, .fail_fast = 1};
+
+    request.fence = flags->fence ? (uint32_t)flags->fence : RL_FENCE_NONE;
+    request.shared = (uint32_t)flags->shared;
+    request.permits = (uint32_t)flags->permits;
+    request.renew = flags->hold_ms > flags->ttl_ms / 3;
+    request.on_event = flags->hold_ms >= DRILL_MS ? on_event : NULL;
+    request.event_data = worker;
+    for (int64_t name = first;; name = name + flags->clients < flags->names ? name + flags->clients : first) {
+        request.name_len = (size_t)snprintf(text, sizeof text, "bench-%016" PRIx64 "-%" PRId64, run_id, name);
+        pthread_mutex_lock(&mutex);
+        int rc = take_turn(worker, &request, name);
+        if (rc < 0)
+            count_error(worker, rc, elapsed_us());
+        pthread_mutex_unlock(&mutex);
+        if (rc == RL_CANCELED || (rc < 0 && !pause_for(POLL_MS)))
+            return NULL;
+    }
+}
+
+/* A client that lacks descriptors for only some of its connections would go on without an error. */
+static bool has_descriptors(void)
+{
+    int spare = eventfd(0, EFD_CLOEXEC);
+    tally.no_descriptors |= spare >= 0 ? close(spare) != 0 : errno == EMFILE || errno == ENFILE;
+    return !tally.no_descriptors;
+}
+
+static void await_end(void)
+{
+    int64_t second = 1, locks = 0, left_ms;
+    char line[200];
+
+    while (has_descriptors() && !cancel_signal() && (left_ms = flags->duration_ms - elapsed_us() / 1000) > 0 &&
+           pause_for(MIN(left_ms, POLL_MS - elapsed_us() / 1000 % POLL_MS))) {
+        if (flags->quiet || elapsed_us() / 1000000 < second)
+            continue;
+        second = elapsed_us() / 1000000;
+        pthread_mutex_lock(&mutex);
+        snprintf(line, sizeof line,
+                 "%" PRId64 " s: %" PRId64 " locks/s, %" PRId64 " errors, %" PRId64 " lost, %" PRId64 " overlaps", second++,
+                 tally.acquire.count - locks, tally.errors, tally.lost, tally.overlaps);
+        locks = tally.acquire.count;
+        pthread_mutex_unlock(&mutex);
+        say_live(wrap_shorten(line, terminal_columns(STDERR_FILENO) - 1));
+    }
+    say_live(NULL);
+}
+
+/* Returns 0, or the errno of what could not be set up. */
+static int run_workers(void)
+{
+    rl_options settings = *servers_settings();
+    int error = 0, started = 0;
+
+    settings.check_ms = flags->hold_ms >= DRILL_MS ? POLL_MS : settings.check_ms;
+    if (!workers || !names || stop_fd < 0 || rl_report_new(&tally.failure) || getrandom(&run_id, sizeof run_id, 0) < 0)
+        return errno;
+    for (int64_t i = 0; i < flags->clients; i++)
+        if (rl_report_new(&workers[i].report) || servers_second_client(&settings, &workers[i].client))
+            return ENOMEM;
+    if (rl_client_log(workers->client, RL_MAX_NODES, RL_LOG_UNLISTED_SENTINELS))
+        return ENOMEM;
+    pthread_mutex_lock(&mutex); /* so that they start together */
+    while (started < flags->clients && !(error = pthread_create(&workers[started].thread, NULL, work, &workers[started])))
+        started++;
+    start_us = elapsed_us();
+    pthread_mutex_unlock(&mutex);
+    if (!error)
+        await_end();
+    pthread_mutex_lock(&mutex);
+    tally.stop_us = elapsed_us();
+    for (int64_t i = 0; i < flags->names; i++) /* a pause that has not ended */
+        tally.gap_us = MAX(tally.gap_us, tally.stop_us - names[i].granted_us);
+    pthread_mutex_unlock(&mutex);
+    for (int i = 0; i < started; i++)
+        rl_client_stop(workers[i].client);
+    eventfd_write(stop_fd, 1);
+    for (int i = 0; i < started; i++)
+        pthread_join(workers[i].thread, NULL);
+    say_notices(workers->client);
+    return error;
+}
+
+/* ---- The results ---- */
+
+/* Why the absence of overlaps says nothing about a failover, or "". */
+static const char *caveat(void)
+{
+    if (tally.overlaps || !tally.acquire.count)
+        return "";
+    if (flags->hold_ms < DRILL_MS || flags->hold_ms < MIN(tally.outage_us / 1000, flags->ttl_ms))
+        return "The holds were too short to show overlaps in a failover: --hold must be at least 1s, and outlast the outage.";
+    bool contended = !flags->shared && flags->clients > flags->names * MAX(flags->permits, 1);
+    return contended ? ""
+                     : "No client waited for another, so a failover would show no overlaps: use exclusive locks on fewer --names.";
+}
+
+static void print_figure(const char *key, const char *label, double value, int decimals, const char *unit)
+{
+    if (flags->json)
+        json_decimal(key, value, decimals);
+    else
+        printf("%-18s %.*f%s", label, decimals, value, unit);
+}
+
+static void print_latencies(const char *key, const char *label, const struct latencies *of)
+{
+    if (!flags->json) {
+        printf("%-18s median %.3f ms, p99 %.3f ms, max %.3f ms\n", label, percentile_ms(of, 50), percentile_ms(of, 99),
+               (double)of->max / 1000);
+        return;
+    }
+    json_open(key, '{');
+    json_decimal("median", percentile_ms(of, 50), 3);
+    json_decimal("p99", percentile_ms(of, 99), 3);
+    json_decimal("max", (double)of->max / 1000, 3);
+    json_close('}');
+}
+
+static void print_figures(void)
+{
+    int64_t fewest = INT64_MAX, locks = tally.acquire.count;
+
+    for (int64_t i = 0; i < flags->clients; i++)
+        fewest = MIN(fewest, workers[i].locks);
+    print_figure("locks", "locks", (double)locks, 0, "\n");
+    print_figure("locks_per_s", "locks per second", (double)locks * 1e6 / (double)tally.stop_us, 1, "\n");
+    print_latencies("acquire_ms", "acquire", &tally.acquire);
+    print_latencies("release_ms", "release", &tally.release);
+    print_figure("unluckiest_percent", "unluckiest client", 100.0 * (double)(fewest * flags->clients) / (double)MAX(locks, 1), 0,
+                 " % of an even share\n");
+    print_figure("longest_gap_ms", "longest gap", (double)tally.gap_us / 1000, 0, " ms\n");
+    print_figure("lost", "lost locks", (double)tally.lost, 0, "\n");
+    print_figure("overlaps", "overlaps", (double)tally.overlaps, 0, "\n");
+    if (flags->fence == RL_FENCE_QUORUM)
+        print_figure("stale_tokens", "stale tokens", (double)tally.stale, 0, "\n");
+    print_figure("errors", "errors", (double)tally.errors, 0, "\n");
+}
+
+static void print_json(void)
+{
+    json_open(NULL, '{');
+    print_figures();
+    json_open("errors_by_cause", '[');
+    for (int i = 0; i < CAUSES && tally.counts[i]; i++) {
+        json_open(NULL, '{');
+        json_text("cause", tally.causes[i]);
+        json_number("count", tally.counts[i]);
+        json_close('}');
+    }
+    json_close(']');
+    json_text("note", caveat());
+    json_close('}');
+}
+
+static void print_text(void)
+{
+    print_figures();
+    for (int i = 0; i < CAUSES && tally.counts[i]; i++)
+        printf("  %" PRId64 " x %s\n", tally.counts[i], tally.causes[i]);
+    if (*caveat())
+        print_wrapped(stdout, caveat(), 0, 0, terminal_columns(STDOUT_FILENO));
+}
+
+static int conclude(int error)
+{
+    if (tally.no_descriptors || (error && !has_descriptors()))
+        return say("bench: out of file descriptors; use fewer --clients, or raise the limit with 'ulimit -n'"), EXIT_SYSTEM;
+    if (error)
+        return say("bench: cannot start %" PRId64 " clients: %s", flags->clients, strerror(error)), EXIT_SYSTEM;
+    flags->json ? print_json() : print_text();
+    fflush(stdout);
+    if (tally.overlaps || tally.stale)
+        return 1;
+    if (!tally.acquire.count && !tally.rc)
+        return say("bench: no lock was granted in time; 'redlatch doctor' shows a grace period"), EXIT_BUSY;
+    return tally.acquire.count ? 0 : say_failure("bench", tally.rc, tally.failure);
+}
+
+int bench_command(struct options *options)
+{
+    struct rlimit files;
+    rl_client *client;
+
+    if (*options->operands)
+        return say("bench: takes no operands; see 'redlatch help bench'"), EXIT_USAGE;
+    int code = servers_client(options, &client);
+    if (code)
+        return code;
+    int64_t longest_ms =
+        servers_settings()->max_ttl_ms ? servers_settings()->max_ttl_ms - servers_settings()->lock_delay_ms : RL_MAX_TTL_MS;
+    options->ttl_ms = options->ttl_ms ? options->ttl_ms : MIN(10000, longest_ms);
+    options->names = options->names ? options->names : options->clients;
+    flags = options;
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+        setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+    cancel_on_signal(NULL);
+    stop_fd = eventfd(0, EFD_CLOEXEC);
+    workers = calloc((size_t)options->clients, sizeof *workers);
+    names = calloc((size_t)options->names, sizeof *names);
+    code = options->ttl_ms <= longest_ms ? conclude(run_workers()) : (say("bench: --ttl is above max_ttl_ms"), EXIT_USAGE);
+    for (int64_t i = 0; workers && i < options->clients; i++) {
+        rl_client_free(workers[i].client);
+        rl_report_free(workers[i].report);
+    }
+    rl_report_free(tally.failure);
+    free(workers);
+    free(names);
+    servers_close(client);
+    return code;
+}
