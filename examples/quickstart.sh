@@ -35,7 +35,7 @@ sentinel | cluster) target=examples/failover ;;
 esac
 echo 'Building (into build/quickstart) ...'
 log=$(mktemp)
-if ! { [ -e build/quickstart/build.ninja ] || meson setup build/quickstart -Dtests=disabled -Doptimization=0; } >"$log" 2>&1 ||
+if ! { [ -e build/quickstart/build.ninja ] || meson setup build/quickstart -Dtests=disabled -Dexamples=enabled -Doptimization=0; } >"$log" 2>&1 ||
     ! NINJA_STATUS='[%f/%t] ' ninja -C build/quickstart "$target" 2>&1 | tee -a "$log" | show_progress; then
     cat "$log"
     rm -f "$log"

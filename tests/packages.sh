@@ -5,10 +5,13 @@
 #   packages_need NAME...   installs those Debian packages whose content is not there; where it cannot, says which and exits with 1
 #   packages_want NAME...   the same, but goes on without those that cannot be had
 
+packages_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+
 # package_there NAME: whether what the package brings is there, wherever it came from.
 package_there() {
     case $1 in
-    libc6-dev) printf '#include <stdio.h>\n' | "${CC:-cc}" -E - ;;
+    gcc) command -v "${CC:-cc}" || command -v gcc || command -v clang ;;
+    libc6-dev) printf '#include <stdio.h>\n' | "$(command -v "${CC:-cc}" || command -v gcc || command -v clang)" -E - ;;
     libcmocka-dev) pkg-config --exists cmocka ;;
     libevent-dev) pkg-config --exists libevent_core ;;
     libclang-rt-*-dev) printf 'int main(void) { return 0; }' | clang -x c -fsanitize=address -o /dev/null - ;;
@@ -41,7 +44,7 @@ package_there() {
     mariadb-client-core) command -v my_print_defaults ;;
     mariadb-server-core) command -v mariadbd ;;
     zookeeper) [ -e /usr/share/java/zookeeper.jar ] ;;
-    redis-server) command -v redis-server && command -v redis-cli ;;
+    redis-server) { command -v redis-server || command -v valkey-server; } && { command -v redis-cli || command -v valkey-cli; } ;;
     *) command -v "$1" ;;
     esac >/dev/null 2>&1
 }
@@ -75,15 +78,57 @@ packages_install() {
     return "$status"
 }
 
+# Scripts and tests call redis-server and redis-cli. Where there is only Valkey, links with those names are put on the PATH.
+packages_link_valkey() {
+    local name links=$packages_root/build/valkey-links
+    for name in server cli; do
+        if ! command -v "redis-$name" >/dev/null && command -v "valkey-$name" >/dev/null; then
+            mkdir -p "$links" && ln -sf "$(command -v "valkey-$name")" "$links/redis-$name" && PATH=$PATH:$links
+        fi
+    done
+    return 0
+}
+
+# packages_advise NAME...: the command that installs them with this system's package manager.
+packages_advise() {
+    local column=1 manager name row names=()
+    if command -v apt-get >/dev/null; then
+        echo "Install them, then run this again:  apt-get install $*"
+        return
+    fi
+    for manager in 'dnf install' 'apk add' 'pacman -S' 'brew install' ''; do
+        ! command -v "${manager% *}" >/dev/null || break
+        column=$((column + 1))
+    done
+    [ -n "$manager" ] || { echo "Install their equivalents, then run this again." && return; }
+    for name in "$@"; do
+        case $name in # dnf, apk, pacman, Homebrew
+        gcc) row=(gcc gcc gcc llvm) ;;
+        libc6-dev) row=(glibc-devel musl-dev glibc llvm) ;;
+        pkg-config) row=(pkgconf-pkg-config pkgconf pkgconf pkgconf) ;;
+        ninja-build) row=(ninja-build samurai ninja ninja) ;;
+        libssl-dev) row=(openssl-devel openssl-dev openssl openssl) ;;
+        libhiredis-dev) row=(hiredis-devel hiredis-dev hiredis hiredis) ;;
+        libevent-dev) row=(libevent-devel libevent-dev libevent libevent) ;;
+        libcmocka-dev) row=(libcmocka-devel cmocka-dev cmocka cmocka) ;;
+        redis-server) row=(valkey 'valkey valkey-cli' valkey valkey) ;;
+        *) row=("$name" "$name" "$name" "$name") ;;
+        esac
+        names+=("${row[column - 1]}")
+    done
+    echo "Install them, then run this again (these names are untested):  $manager ${names[*]}"
+}
+
 packages_need() {
     local missing
+    packages_link_valkey
     read -ra missing <<<"$(packages_missing "$@")"
     [ ${#missing[@]} -eq 0 ] && return 0
     packages_install "${missing[@]}" || true
     read -ra missing <<<"$(packages_missing "$@")"
     [ ${#missing[@]} -eq 0 ] && return 0
     echo "Missing, and could not be installed (names of Debian's packages): ${missing[*]}"
-    echo "Install them, then run this again:  apt-get install ${missing[*]}"
+    packages_advise "${missing[@]}"
     exit 1
 }
 
