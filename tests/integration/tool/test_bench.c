@@ -54,13 +54,22 @@ static void await_scripts(ts_server *on, int more)
         ts_check(!ts_is_past(end), "too few script calls");
 }
 
-/* The progress line is redrawn each second. Waits until it has the text, or has ceased to have it. */
+static int count_of(const char *text, const char *part)
+{
+    int count = 0;
+
+    for (; (text = strstr(text, part)) != NULL; text++)
+        count++;
+    return count;
+}
+
+/* The progress line is redrawn each second. Waits for one that has the text, or lacks it; several may be read at once. */
 static void await_progress(struct tool *tool, const char *text, bool present)
 {
     for (int64_t end = ts_mono_ms() + SOON;;) {
         tool->text[tool->length = 0] = '\0';
         await_text(tool, " overlaps");
-        if ((strstr(tool->text, text) != NULL) == present)
+        if (present ? count_of(tool->text, text) > 0 : count_of(tool->text, text) < count_of(tool->text, " overlaps"))
             return;
         ts_check(!ts_is_past(end), "the progress is still: %s", tool->text);
     }
