@@ -108,6 +108,7 @@ static void count_error(struct worker *worker, int rc, int64_t now_us)
     snprintf(cause, sizeof cause, "%s", rl_strstatus(rc));
     for (size_t i = 0; rl_report_node(report, i, &node) == RL_OK; i++) {
         tally.no_descriptors |= node.sys_errno == EMFILE || node.sys_errno == ENFILE;
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): under the mutex */
         const char *text = *node.text || !node.sys_errno ? node.text : strerror(node.sys_errno);
         if (node.outcome >= RL_NODE_ERROR && node.outcome <= RL_NODE_LATE)
             snprintf(cause, sizeof cause, "%s%s%s", rl_stroutcome(node.outcome), *text ? ": " : "", text);
@@ -354,7 +355,7 @@ static int conclude(int error)
 {
     if (tally.no_descriptors || (error && !has_descriptors()))
         return say("bench: out of file descriptors; use fewer --clients, or raise the limit with 'ulimit -n'"), EXIT_SYSTEM;
-    if (error)
+    if (error) /* NOLINTNEXTLINE(concurrency-mt-unsafe): the workers have ended */
         return say("bench: cannot start %" PRId64 " clients: %s", flags->clients, strerror(error)), EXIT_SYSTEM;
     flags->json ? print_json() : print_text();
     fflush(stdout);
