@@ -23,7 +23,7 @@
 enum { TTL_MS = 500, START = 100, OF_A = 10, OF_B = 50 };
 enum { WRITTEN = 10, REFUSED = 11, FAILED = 12 }; /* how a holder's process ends */
 
-static const char account[] = "account";
+static const char account[] = "fencing-demo-account";
 static const char *url, *socket_path;
 
 static int fail(const char *what, const char *why)
@@ -150,7 +150,6 @@ static int ended(pid_t pid)
 /* Plays it once. Returns whether all processes did their part; then *ret_balance and *ret_a tell how it came out. */
 static int play(int checked, long *ret_balance, int *ret_a)
 {
-    redis("FLUSHALL");
     redis("SET %s %d", account, START);
     pid_t a = start("A", OF_A, checked);
     int status;

@@ -26,6 +26,7 @@ static const struct row {
     {"break", "--id ID [OPTION...] NAME", "Force the release of a lock", BREAK, break_command},
     {"trust", "--vouch [OPTION...]", "End the grace period of restarted servers", TRUST, trust_command},
     {"doctor", "[OPTION...]", "Check the servers for problems that put locks at risk", DOCTOR, doctor_command},
+    {"bench", "[OPTION...]", "Put the servers under load; measure and check their locks", BENCH, bench_command},
     {"pre-stop", "--state FILE [OPTION...] [DB:PREFIX...]", "Prepare the local server for a restart without a grace period",
      RESTART, pre_stop_command},
     {"post-start", "--state FILE [OPTION...] [DB:PREFIX...]", "Skip or start the grace period of the local server", RESTART,
@@ -81,6 +82,8 @@ int main(int argc, char **argv)
         .exit_lost = EXIT_LOST,
         .status_fd = -1,
         .samples = 200,
+        .clients = 8,
+        .duration_ms = 5000,
     };
     const char *name = argc > 1 ? argv[1] : "";
 

@@ -54,6 +54,7 @@ redlatch_tool = executable(
   'maintenance/coordination.c',
   'maintenance/demotion.c',
   'maintenance/election.c',
+  'bench/bench.c',
   'maintenance/failover.c',
   'maintenance/handover.c',
   'maintenance/maintenance.c',

@@ -15,6 +15,7 @@ int wait_command(struct options *options);       /* status.c */
 int break_command(struct options *options);      /* status.c */
 int doctor_command(struct options *options);     /* doctor.c */
 int trust_command(struct options *options);      /* trust.c */
+int bench_command(struct options *options);      /* bench.c */
 int pre_stop_command(struct options *options);   /* restart.c */
 int post_start_command(struct options *options); /* restart.c */
 int handover_command(struct options *options);   /* maintenance.c */

@@ -20,7 +20,8 @@ enum command {
     TRUST = 512,
     RESTART = 1024, /* pre-stop and post-start */
     HANDOVER = 2048,
-    ALL = 4095
+    BENCH = 4096,
+    ALL = 8191
 };
 
 struct options {
@@ -43,6 +44,8 @@ struct options {
     int64_t exit_busy, exit_lost, status_fd; /* exit_lost: -1 = the command's own; status_fd: -1 = none */
     /* doctor */
     int64_t samples, clock_ms, pin;
+    /* bench */
+    int64_t clients, names, hold_ms, duration_ms; /* names: 0 = one for each client */
     /* planned maintenance */
     const char *state, *group, *from;
     int64_t check;

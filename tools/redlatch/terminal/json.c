@@ -45,6 +45,12 @@ void json_number(const char *key, int64_t value)
     printf("%" PRId64, value);
 }
 
+void json_decimal(const char *key, double value, int decimals)
+{
+    begin(key);
+    printf("%.*f", decimals, value);
+}
+
 static bool is_utf8(const char *value, size_t length)
 {
     uint32_t code;
