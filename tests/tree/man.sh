@@ -67,7 +67,7 @@ grep -q 'rl_bare has no comment' "$work/error" || complain "unexpected error: $(
 if command -v mandoc >/dev/null; then
     # Neither pages that are not installed here nor long source lines affect the output.
     mandoc -T lint -W style "${pages[@]}" >"$work/lint" 2>&1 || true
-    ! grep -vE 'referenced manual not found|outdated mandoc.db|longer than 80 bytes' "$work/lint" || complain 'mandoc: see above'
+    ! grep -a '^mandoc:' "$work/lint" | grep -avE 'referenced manual not found|outdated mandoc.db|longer than 80 bytes' || complain 'mandoc: see above'
 elif [ "$failed" = 0 ]; then
     echo 'SKIP: mandoc is not installed, so the markup was not checked; all else holds'
     exit 77

@@ -147,7 +147,7 @@ def checks(directory):
         holder = nginx.stay()
         nginx.master.send_signal(signal.SIGQUIT)
         eventually(lambda: len(nginx.workers()) == 1, "the exit of the idle workers")
-        nginx.redis.command("CLIENT", "PAUSE", 500)  # The server drops what a client has sent if it closes in that time.
+        nginx.redis.command("CLIENT", "PAUSE", 100)  # The server drops what a client has sent if it closes in that time.
         nginx.backend.leave.set()
         expect_equal([holder.result(), nginx.master.wait(PATIENCE_S)], [200, 0], "the statuses")
         expect(not nginx.redis.holds("serial"), "the worker has not waited for its release")

@@ -52,8 +52,6 @@ static const struct row rows[] = {
     {'t', "ttl", "TIME", "lease time, renewed if the hold needs it (default: 10s)", BENCH, DURATION, AT(ttl_ms), 100, LONGEST},
     {'x', "exclusive", NULL, "take the exclusive lock (the default)", RUN | LOCK, SET, AT(exclusive), 1, 0},
     {'e', "exclusive", NULL, NULL, LOCK | RUN, SET, AT(exclusive), 1, 0},
-    {0, "shared", NULL, "take a read lock, which excludes only the exclusive lock", RUN | LOCK, SET, AT(shared), 1, 0},
-    {0, "permits", "K", "take one of the K permits of a semaphore", RUN | LOCK, NUMBER, AT(permits), 1, RL_MAX_PERMITS},
     {0, "shared", NULL, "take a read lock, which excludes only the exclusive lock", RUN | LOCK | BENCH, SET, AT(shared), 1, 0},
     {0, "permits", "K", "take one of the K permits of a semaphore", RUN | LOCK | BENCH, NUMBER, AT(permits), 1, RL_MAX_PERMITS},
     {0, "reenter", NULL, "use the lock of an enclosing run, if it holds NAME", RUN, SET, AT(reenter), 1, 0},
