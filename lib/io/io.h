@@ -8,7 +8,6 @@
 #include "io/tls.h"
 #include "os/semaphore.h"
 
-#include <poll.h>
 #include <pthread.h>
 
 /* ---- pump.c ---------------------------------------------------------------------------------- */
@@ -57,6 +56,10 @@ void rli_pump_close(struct rli_pump *pump);
 
 /* ---- poll_driver.c --------------------------------------------------------------------------- */
 
+struct rli_poll_array { /* room for a struct pollfd for each connection and the waker, which is too much for the stack */
+    uint64_t room[RLI_MAX_CONNECTIONS + 1];
+};
+
 struct rli_waiter { /* on the stack of a thread that waits */
     struct rli_waiter *next, **link;
     bool done;
@@ -72,8 +75,8 @@ struct rli_keeper {
     struct rli_waker *waker; /* NULL: there is none */
     bool resting;
     bool stop;
-    rli_instant until;                          /* resting: when it looks up at the latest */
-    struct pollfd fds[RLI_MAX_CONNECTIONS + 1]; /* resting: what it waits for */
+    rli_instant until;         /* resting: when it looks up at the latest */
+    struct rli_poll_array fds; /* resting: what it waits for */
 };
 
 struct rli_poll {
@@ -84,12 +87,12 @@ struct rli_poll {
     uint32_t rising;                          /* sleepers that are done, and have not got the mutex yet */
     struct rli_waiter *called, **last_called; /* The driver wakes these at the end of its turn. last_called: NULL at other times */
     bool driving;
-    const struct rli_waiter *driver;            /* while driving: whom it drives for, or NULL */
-    rli_instant driven_until;                   /* ... and when it looks up at the latest */
-    void (*tell)(struct rli_poll *poll);        /* the keeper: locks have something to tell. Leaves the mutex meanwhile */
-    void (*woken)(struct rli_poll *poll);       /* the driver was woken before its time, perhaps */
-    bool silent;                                /* the only node has not answered at once: wait for it in the ordinary way */
-    struct pollfd fds[RLI_MAX_CONNECTIONS + 1]; /* what the driver waits for */
+    const struct rli_waiter *driver;      /* while driving: whom it drives for, or NULL */
+    rli_instant driven_until;             /* ... and when it looks up at the latest */
+    void (*tell)(struct rli_poll *poll);  /* the keeper: locks have something to tell. Leaves the mutex meanwhile */
+    void (*woken)(struct rli_poll *poll); /* the driver was woken before its time, perhaps */
+    bool silent;                          /* the only node has not answered at once: wait for it in the ordinary way */
+    struct rli_poll_array fds;            /* what the driver waits for */
 };
 
 void rli_poll_init(struct rli_poll *poll, struct rli_engine *engine, pthread_mutex_t *mutex);

@@ -12,7 +12,15 @@
 
 #include "os/sock.h"
 
+#include <poll.h>
+
 static const rli_span patience = 5 * RLI_MS; /* of a driver that reads */
+
+static struct pollfd *entries_of(struct rli_poll_array *array)
+{
+    _Static_assert(sizeof(struct pollfd) <= sizeof *array->room, "room for each entry");
+    return (struct pollfd *)(void *)array;
+}
 
 /* poll(2), under a name that no variable hides. */
 static int wait_for(struct pollfd *fds, nfds_t count)
@@ -242,7 +250,7 @@ RLI_HOT static rli_instant wait_by_reading(struct rli_poll *poll, struct rli_nod
 static rli_instant wait_by_polling(struct rli_poll *poll)
 {
     const struct rli_engine *engine = poll->pump.engine;
-    struct pollfd *fds = poll->fds;
+    struct pollfd *fds = entries_of(&poll->fds);
     uint32_t count = node_count(poll);
     rli_instant now;
     int ready;
@@ -392,7 +400,7 @@ static void rest(struct rli_poll *poll)
 {
     pthread_mutex_t *mutex = poll->mutex;
     struct rli_keeper *keeper = &poll->keeper;
-    struct pollfd *fds = keeper->fds;
+    struct pollfd *fds = entries_of(&keeper->fds);
     uint32_t count = node_count(poll);
 
     hand_over(poll);
