@@ -39,7 +39,7 @@ PROLOGUE = """\
  * -DRL_WITH_TLS=1 adds rediss:// (link -lssl -lcrypto), and -DRL_WITH_EVENT=1 redlatch_event.h (link -levent_core).
  * -DRL_WITH_SENTINEL=0 leaves a module out, as do RL_WITH_CLUSTER, RL_WITH_SHARED, RL_WITH_MULTI and RL_WITH_OWNERS.
  * Link a module that its host may unload with -Wl,-z,nodelete: a name lookup can outlive its client.
- * Calls within a module reach its own copy of this file. -DRL_API= with -fvisibility=hidden also keeps the names from being exported.
+ * Calls within a module reach its own copy of this file. To export no name, add -DRL_API= -fvisibility=hidden.
  *
 {licence} */
 #pragma GCC diagnostic push
