@@ -65,10 +65,34 @@ need() {
     command -v "$1" >/dev/null || give_up "$1 is not installed"
 }
 
+# lint_module FILE: a host's module, with that host's headers. Its callbacks have the names and parameters that the host dictates.
+lint_module() {
+    local flags=(-Iinclude -D_GNU_SOURCE) headers=(/usr/include/postgresql/*/server)
+    if [[ $1 == examples/nginx/* ]]; then
+        [ -e /usr/share/nginx/src/configure ] || give_up 'nginx-dev is not installed'
+        if [ ! -e "$work/nginx/objs/Makefile" ]; then
+            mkdir -p "$work/nginx"
+            cp -r /usr/share/nginx/src/. "$work/nginx"
+            (cd "$work/nginx" && ./configure --with-compat --without-http_rewrite_module --without-http_gzip_module >/dev/null)
+        fi
+        headers=("$work"/nginx/{objs,src/{core,event,event/modules,os/unix,http,http/modules,http/v2}})
+    fi
+    clang-tidy --quiet --checks=-misc-unused-parameters,-bugprone-reserved-identifier,-cert-dcl37-c,-cert-dcl51-cpp \
+        --line-filter="[{\"name\":\"$1\"}]" "$1" -- "${flags[@]}" "${headers[@]/#/-isystem}"
+}
+
 # Each file is checked by itself, headers included, and findings in the files that it includes are dropped.
 lint_c() {
     need clang-tidy
     local options='-Doptimization=1 -Dbench=true' # the level that has every test
+    local path files=() status=0
+    for path; do
+        case $path in
+        examples/nginx/* | examples/postgresql/*) lint_module "$path" || status=1 ;;
+        *) files+=("$path") ;;
+        esac
+    done
+    [ ${#files[@]} -gt 0 ] || return "$status"
     if [ "$(cat "$work/c/options" 2>/dev/null)" = "$options" ]; then
         ninja -C "$work/c" build.ninja >/dev/null
     else
@@ -78,9 +102,10 @@ lint_c() {
         echo "$options" >"$work/c/options"
     fi
     # shellcheck disable=SC2016 # expanded by the inner shell
-    printf '%s\0' "$@" | xargs -0 -n 1 -P "$(nproc)" sh -c '
+    printf '%s\0' "${files[@]}" | xargs -0 -n 1 -P "$(nproc)" sh -c '
         said=$(clang-tidy --quiet -p "$0" --extra-arg=-iquote"$PWD/lib" --extra-arg=-I"$PWD/include" --extra-arg=-O0 \
-            --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes="${LINT_MAX_NODES:-225000}" --line-filter="[{\"name\":\"$1\"}]" "$1" 2>&1) || { echo "$said"; exit 1; }' "$work/c"
+            --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes="${LINT_MAX_NODES:-225000}" --line-filter="[{\"name\":\"$1\"}]" "$1" 2>&1) || { echo "$said"; exit 1; }' "$work/c" || status=1
+    return "$status"
 }
 
 lint_shell() {

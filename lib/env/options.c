@@ -268,6 +268,13 @@ static bool enclosing_is_fine(const rl_request *request, bool with_prefix)
     return true;
 }
 
+static bool interval_is_fine(const rl_request *request)
+{
+    int64_t ms = request->event_interval_ms;
+
+    return !ms || (request->on_event && ms >= 10 && ms <= RL_MAX_TTL_MS);
+}
+
 int rli_request_fault(const rl_request *request, const struct rli_terms *terms, bool with_prefix)
 {
     int fault = rli_name_fault(request->name, request->name_len, with_prefix);
@@ -295,8 +302,7 @@ int rli_request_fault(const rl_request *request, const struct rli_terms *terms, 
         return RL_FAULT_GROUP;
     if ((request->keep_waiting | request->enclosing_count) && !enclosing_is_fine(request, with_prefix))
         return RL_FAULT_ENCLOSING;
-    if (request->event_interval_ms &&
-        (!request->on_event || request->event_interval_ms < 10 || request->event_interval_ms > RL_MAX_TTL_MS))
+    if (!interval_is_fine(request))
         return RL_FAULT_EVENT_INTERVAL;
     if (!delay_is_fine(request, terms))
         return RL_FAULT_LOCK_DELAY;
