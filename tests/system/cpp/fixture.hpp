@@ -5,7 +5,7 @@
 
 extern "C" {
 #include "check.h"
-#include "proxy.h"
+#include "deployment.h"
 #include "server.h"
 }
 

@@ -477,10 +477,10 @@ static void lock_fails_on_a_sentinel_or_a_cluster_node(void **)
     ts_time_limit(20);
     expect_wrong_server(ts_server_url(sentinel), "Sentinel");
 
-    ts_proxy *node = ts_proxy_to(server);
-    for (const char *command : {"SET", "EVAL", "EVALSHA"})
-        ts_proxy_answer(node, command, -1, "-MOVED 1 127.0.0.1:1\r\n");
-    expect_wrong_server(ts_proxy_url(node), "MOVED");
+    ts_deployment_options plain{};
+    ts_deployment *cluster = ts_cluster_start(&plain);
+    ts_server *first = cluster->members[0].server;
+    expect_wrong_server(ts_server_url(ts_primary_of(cluster, "rl:wrong") == first ? cluster->members[1].server : first), "MOVED");
 }
 
 /* One wrong server of three leaves a majority, which is waited for. */
