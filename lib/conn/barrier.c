@@ -5,6 +5,7 @@
 #include "conn/barrier.h"
 
 #include "conn/batch.h"
+#include "conn/sync.h"
 
 static const rli_span clock_lasts = 250 * RLI_MS; /* as the reading that a script's is compared with */
 
@@ -62,6 +63,8 @@ void rli_node_seal(struct rli_node *node, rli_instant now)
     bool retries;
 
     rli_batch_end(node);
+    if (node->conn.to_sync && node->state == RLI_NODE_READY)
+        rli_sync_send(node, now);
     if (!trust->unproved || node->state != RLI_NODE_READY)
         return;
     retries = rli_node_retries_canary(node, now);
@@ -91,8 +94,11 @@ RLI_COLD void rli_node_hold_back(struct rli_node *node, struct rli_request *requ
 
 bool rli_node_awaits_proof(struct rli_node *node, struct rli_request *request, const struct rli_proof *proof)
 {
-    if (!request->creates || !request->life || !rli_node_is_watched(node))
-        return false;
+    if (!rli_node_needs_check(node, request)) {
+        if (request->syncs)
+            rli_sync_hold_back(node, request);
+        return request->syncs;
+    }
     if (request->proves && rli_node_proves(node, proof, request->sent, request->life))
         return false;
     node->conn.canary_apart |= request->proves && !proof->canary;
@@ -112,11 +118,13 @@ void rli_node_release_barrier(struct rli_node *node, const struct rli_request *c
     rli_queue_take(&granted, &node->trust.granted);
     for (struct rli_request *request; (request = rli_queue_pop(&granted));) {
         request->outdated = outdated;
-        if (!good || rli_node_had_its_data(node, request, heard)) {
+        if (good && request->syncs && reply->type == RLI_ERROR) { /* The server has to do without a canary. */
+            rli_sync_hold_back(node, request);
+        } else if (!good || rli_node_had_its_data(node, request, heard)) {
             node->sink->proved(request, good, now);
-            continue;
+        } else {
+            hold_back(node, request);
+            rli_node_want_proof(node);
         }
-        hold_back(node, request);
-        rli_node_want_proof(node);
     }
 }

@@ -65,22 +65,21 @@ static const char *read_place(const char *text, const char *end, const char *wor
 struct rli_proof rli_proof_read(const char *text, size_t length)
 {
     uint64_t us;
-    const char *end = text + length, *at = read_number(text, end, &us);
+    const char *end = text + length, *line = memchr(text, '\n', length), *at = line ? read_number(line + 1, end, &us) : NULL;
 
     if (!at || us > INT64_MAX / 1000 || at == end || *at != ' ')
         return (struct rli_proof){0};
     return (struct rli_proof){.time = (rli_instant)us * 1000, .canary = at + 1, .canary_len = (size_t)(end - at - 1)};
 }
 
-/* "<token>", or "<token>\n<proof>". */
+/* A token, or a proof, which begins with one. */
 static void read_gift(const char *text, const char *end, struct rli_message *ret)
 {
     const char *line = memchr(text, '\n', (size_t)(end - text));
 
     ret->token = text;
     ret->token_len = (size_t)((line ? line : end) - text);
-    if (line)
-        ret->proof = rli_proof_read(line + 1, (size_t)(end - line - 1));
+    ret->proof = rli_proof_read(text, (size_t)(end - text));
 }
 
 static bool read_permit(const char *text, const char *end, struct rli_message *ret)

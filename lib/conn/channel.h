@@ -16,7 +16,7 @@ struct rli_proof { /* what a server's clock and canary said when a script had ju
     size_t canary_len;
 };
 
-/* "<microseconds> <canary>". */
+/* "<token>\n<microseconds> <canary>". The caller compares the token. */
 RLI_COLD struct rli_proof rli_proof_read(const char *text, size_t length);
 
 struct rli_message {

@@ -552,6 +552,7 @@ RLI_COLD void rli_node_lose_owed(struct rli_node *node, bool died, int outcome, 
     why.text = words;
     why.text_len = words ? strlen(words) : 0;
     rli_queue_init(&again);
+    rli_queue_append(&node->trust.granted, &node->unsynced);
     rli_queue_take(&lost, &node->trust.granted);
     for (struct rli_request *request; (request = rli_queue_pop(&node->owed));) {
         if (!request->owner)
@@ -659,6 +660,10 @@ RLI_COLD void rli_node_give_up_garbled(struct rli_node *node, const char *words,
 {
     bool owes = rli_node_owes(node);
 
+    if (node->state == RLI_NODE_DRAINING) {
+        rli_node_lose_owed(node, false, RL_NODE_ERROR, EPROTO, words, now);
+        return;
+    }
     rli_node_note_failure(node, RL_NODE_ERROR, EPROTO, words);
     rli_node_tell(node, false, now);
     remember_peer(node);
@@ -723,7 +728,7 @@ void rli_node_leave_misplaced(struct rli_node *node, rli_instant now)
     if (node->state == RLI_NODE_READY && node->conn.leave_by && node->conn.leave_by <= now)
         rli_node_give_up_silent(node, now);
     if (node->state != RLI_NODE_READY || !node->conn.misplaced || node->owed.first || node->trust.granted.first ||
-        rli_node_unsent(node))
+        node->unsynced.first || rli_node_unsent(node))
         return;
     if (!node->conn.hushed)
         avoid_address(node);

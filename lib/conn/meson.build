@@ -11,4 +11,5 @@ redlatch_sources += files(
   'node.c',
   'pipeline.c',
   'request.c',
+  'sync.c',
 )

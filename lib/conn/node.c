@@ -5,6 +5,7 @@
 
 #include "conn/batch.h"
 #include "conn/native.h"
+#include "conn/sync.h"
 #include "proto/answer.h"
 
 #include <assert.h>
@@ -60,6 +61,8 @@ RLI_HOT static enum outcome write_request(struct rli_node *node, struct rli_requ
     request->sent = now;
     node->conn.asked = true;
     node->trust.unproved |= request->creates && request->life && !request->proves;
+    if (request->syncs && !rli_node_needs_check(node, request))
+        rli_sync_want(node, request);
     request->state = RLI_REQUEST_OWED;
     rli_queue_push(&node->owed, request);
     rli_batch_add(node, request);
@@ -274,8 +277,6 @@ static void on_login(struct rli_node *node, const struct rli_request *request, c
 {
     if (rli_node_logged_in(node, request, reply))
         rli_node_leave_misplaced(node, now);
-    else if (node->state == RLI_NODE_DRAINING)
-        rli_node_lose_owed(node, false, RL_NODE_ERROR, EPROTO, "unclear reply to AUTH", now);
     else
         rli_node_give_up_garbled(node, "unclear reply to AUTH", now);
 }
@@ -314,11 +315,25 @@ static void resume_deferred(struct rli_node *node, uint64_t end, rli_instant now
         rli_node_resume(node, node->trust.blind ? UINT64_MAX : end, now);
 }
 
+static const char out_of_step[] = "a reply is missing, or there is one too many";
+
+static void on_sync(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply, rli_instant now)
+{
+    if (rli_sync_answered(node, request, reply, now))
+        rli_node_leave_misplaced(node, now);
+    else
+        rli_node_give_up_garbled(node, out_of_step, now);
+}
+
 RLI_HOT static void on_proof(struct rli_node *node, const struct rli_request *request, const struct rli_reply *reply,
                              rli_instant now)
 {
     uint64_t end = request->end;
 
+    if (reply->type != RLI_BULK && reply->type != RLI_NIL && reply->type != RLI_ERROR) { /* It says nothing of a data loss. */
+        rli_node_give_up_garbled(node, out_of_step, now);
+        return;
+    }
     rli_node_release_barrier(node, request, reply, now);
     resume_deferred(node, end, now);
     rli_node_leave_misplaced(node, now);
@@ -740,9 +755,11 @@ void rli_node_init(struct rli_node *node, struct rli_env *env, const struct rli_
     for (uint32_t i = 0; i < RLI_MOST_PROOFS; i++) {
         node->trust.clocks[i].on_reply = on_clock;
         node->trust.proofs[i].on_reply = on_proof;
+        node->syncs[i].on_reply = on_sync;
     }
     rli_queue_init(&node->waiting);
     rli_queue_init(&node->owed);
+    rli_queue_init(&node->unsynced);
     rli_queue_init(&node->trust.granted);
     rli_node_note_failure(node, RL_NODE_UNREACHABLE, 0, NULL);
 }

@@ -6,7 +6,8 @@
  * It does not know what a request is about: the sink builds the command and takes the reply.
  *
  * Invariants:
- * - Replies match requests in the order of writing. An extra or malformed reply ends the connection.
+ * - Replies match requests in the order of writing. An extra or malformed reply ends the connection. A grant waits until
+ *   a later reply shows that none was added or dropped before it, unless it names its token (D27).
  * - A request that creates a key is written at most once. If its connection is lost before the reply,
  *   the next connection first kills that one on the server (S3.4).
  * - A request waits for a connection until its deadline, and at most RLI_MAX_WAITING wait (S11). */

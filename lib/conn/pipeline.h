@@ -101,35 +101,39 @@ struct rli_connection { /* zeroed when it ends */
     struct rli_flow flow;
     struct rli_batch batch;
     enum rli_native_state native;
-    uint32_t native_replies;  /* The oldest requests are native releases, of which so many have been answered, ... */
-    uint64_t deleted;         /* ... these with 1. */
-    bool refuses_batches;     /* its server has found the keys of one in different slots */
-    uint64_t written, gone;   /* bytes of its stream: appended, and taken by the socket */
-    rli_instant heard;        /* last bytes in */
-    rli_instant used;         /* last bytes in or out */
-    bool dialing;             /* connecting: the connect callback is awaited */
-    bool securing;            /* connected, but TLS has not got to the end of its handshake */
-    bool overfull;            /* too much is unsent: to be given up at the next tick */
-    bool asked;               /* it was sent a request ... */
-    bool useful;              /* ... and has answered one */
-    bool outdated;            /* the credentials have changed since it was made ... */
-    bool logging_in;          /* ... and AUTH was sent */
-    bool hushed;              /* greeted without HELLO, to which there was no answer before */
-    rli_instant master_at;    /* it was a master with its own data then, or later (canary.c) ... */
-    uint64_t lineage_to;      /* ... and has said so behind that much of the stream */
-    bool canary_apart;        /* scripts about locks cannot read the canary: it lies in another hash slot */
-    rli_instant leave_by;     /* misplaced, and nothing that it grants counts: ended then, whatever is owed; else 0 */
-    bool replica;             /* as INFO said last */
-    bool plain_time;          /* plain TIME shows the clock that scripts see; otherwise a script reads it (R9) */
-    rli_instant greeted;      /* when the handshake was sent */
-    bool misplaced;           /* its server says that the master is elsewhere: to be ended once nothing is owed */
-    bool forbidden;           /* T8 allows none of the addresses */
-    bool suspended;           /* the handshake of a provisional node is answered, and waits for rli_node_confirm */
-    bool consulted;           /* its canary is being read again, to learn whether all servers are new */
-    int64_t server_ms;        /* of a primary: the last reading of its clock ... */
-    int64_t canary_read_ms;   /* ... and the one before its canary was last found under a fresh poll (T11); 0 = never */
-    uint64_t canary_moved_at; /* the stream's length when the canary got another key */
-    struct {                  /* a write of the canary that waits for a poll (T3) */
+    uint32_t native_replies; /* The oldest requests are native releases, of which so many have been answered, ... */
+    uint64_t deleted;        /* ... these with 1. */
+    bool refuses_batches;    /* its server has found the keys of one in different slots */
+    uint64_t written, gone;  /* bytes of its stream: appended, and taken by the socket */
+    rli_instant heard;       /* last bytes in */
+    rli_instant used;        /* last bytes in or out */
+    bool dialing;            /* connecting: the connect callback is awaited */
+    bool securing;           /* connected, but TLS has not got to the end of its handshake */
+    bool overfull;           /* too much is unsent: to be given up at the next tick */
+    bool asked;              /* it was sent a request ... */
+    bool useful;             /* ... and has answered one */
+    bool outdated;           /* the credentials have changed since it was made ... */
+    bool logging_in;         /* ... and AUTH was sent */
+    bool hushed;             /* greeted without HELLO, to which there was no answer before */
+    rli_instant master_at;   /* it was a master with its own data then, or later (canary.c) ... */
+    uint64_t lineage_to;     /* ... and has said so behind that much of the stream */
+    bool canary_apart;       /* scripts about locks cannot read the canary: it lies in another hash slot */
+    rli_instant leave_by;    /* misplaced, and nothing that it grants counts: ended then, whatever is owed; else 0 */
+    bool replica;            /* as INFO said last */
+    bool plain_time;         /* plain TIME shows the clock that scripts see; otherwise a script reads it (R9) */
+    rli_instant greeted;     /* when the handshake was sent */
+    bool misplaced;          /* its server says that the master is elsewhere: to be ended once nothing is owed */
+    bool forbidden;          /* T8 allows none of the addresses */
+    bool suspended;          /* the handshake of a provisional node is answered, and waits for rli_node_confirm */
+    bool consulted;          /* its canary is being read again, to learn whether all servers are new */
+    int64_t server_ms;       /* of a primary: the last reading of its clock ... */
+    int64_t canary_read_ms;  /* ... and the one before its canary was last found under a fresh poll (T11); 0 = never */
+    uint64_t synced_to;      /* the end of the last sync in the stream (sync.h) */
+    int64_t syncs_sent;
+    bool syncs_by_script;
+    const struct rli_request *to_sync; /* the next flush ends with a sync for this one; NULL: with none */
+    uint64_t canary_moved_at;          /* the stream's length when the canary got another key */
+    struct {                           /* a write of the canary that waits for a poll (T3) */
         bool waits, fresh;
         rli_instant since;
         struct rli_canary old;
@@ -206,8 +210,10 @@ struct rli_node {
     uint32_t want; /* mask of enum rli_want: for the driver, who clears what it did */
     struct rli_out out;
     struct rli_connection conn;
-    struct rli_queue waiting; /* for a connection, or deferred until the canary was read; in order */
-    struct rli_queue owed;    /* written, in order */
+    struct rli_queue waiting;  /* for a connection, or deferred until the canary was read; in order */
+    struct rli_queue owed;     /* written, in order */
+    struct rli_queue unsynced; /* answered, and held until the next sync is (sync.h) */
+    struct rli_request syncs[RLI_MOST_PROOFS];
     struct rli_ghosts ghosts;
     struct rli_trusted trust;
     char channel[RLI_MAX_CHANNEL + 1]; /* of the connection; "" = it has none */

@@ -36,6 +36,7 @@ struct rli_request {
     bool extends : 1;  /* it makes leases longer */
     bool reclaims : 1; /* ... and, since the server forgot the lock, now puts it back */
     bool proves : 1;   /* it is a script that reads the canary and the clock by itself, behind its write */
+    bool syncs : 1;    /* a yes counts only once it is known to be the reply to this request (D27) */
     bool resent : 1;   /* sent a second time, after its connection broke */
     bool rejoins : 1;  /* it waited for a connection in place of one that broke: the node may have forgotten its keys */
     bool whole_script : 1; /* sent as EVAL */
@@ -60,10 +61,11 @@ struct rli_request {
 
 struct rli_sink {
     bool (*build)(const struct rli_request *request, struct rli_command *ret); /* false: it is not wanted any more */
+    const char *(*key)(const struct rli_request *request, size_t *ret_len);    /* by which it is routed; may be NULL */
     void (*sent)(struct rli_request *request, rli_instant now);                /* its first byte is about to be sent */
     void (*answered)(struct rli_request *request, const struct rli_reply *reply, rli_instant now);
     void (*lost)(struct rli_request *request, const struct rli_answer *why, rli_instant now);
-    /* What was granted, and rli_node_awaits_proof kept back: the server had forgotten nothing before it; or it may have. */
+    /* What was granted, and rli_node_awaits_proof kept back: it counts; or the server may have forgotten locks before it. */
     void (*proved)(struct rli_request *request, bool good, rli_instant now);
     void (*ready)(void *owner, uint32_t node, rli_instant now); /* a new connection, before what waited for it is sent */
     /* Something was said on the wake channel. It may come before the answer to the request that caused it, or after. */
@@ -75,9 +77,7 @@ struct rli_sink {
     void (*awaits_poll)(struct rli_node *node, rli_instant now);    /* for a route, a lost connection, or a canary (T3) */
     bool (*canary_refused)(struct rli_node *node, rli_instant now); /* by a redirect. True: it has another key to try (T10) */
     void (*revokes)(struct rli_node *node, rli_instant now);        /* it has found a wrong "new" mark (R2) */
-    /* The topology calls these two on the engine's. */
-    const char *(*key)(const struct rli_request *request, size_t *ret_len); /* by which it is routed; may be NULL */
-    /* A vote that was held back counts (T2). values: those of a batch of renewals, or NULL. */
+    /* The topology calls this on the engine's: a vote that was held back counts (T2). values: those of a batch of renewals, or NULL. */
     void (*confirmed)(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now);
 };
 

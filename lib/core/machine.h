@@ -83,6 +83,12 @@ static inline bool rli_creates(enum rli_kind kind)
     return rli_kind_is(kind, RLI_CREATES);
 }
 
+/* Does a yes give a lock, or back its fencing token? */
+static inline bool rli_grants(enum rli_kind kind)
+{
+    return rli_kind_is(kind, RLI_CREATES | RLI_HAS_FENCE) || kind == RLI_CONFIRM || kind == RLI_RAISE;
+}
+
 enum rli_fence { RLI_FENCE_NONE, RLI_FENCE_QUORUM, RLI_FENCE_NODE };
 
 /* What a server says to a place in a queue. */

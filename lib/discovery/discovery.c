@@ -738,6 +738,11 @@ static bool build(const struct rli_request *request, struct rli_command *ret)
     return engine_sink(discovery_of(request))->build(request, ret);
 }
 
+static const char *routing_key(const struct rli_request *request, size_t *ret_len)
+{
+    return engine_sink(discovery_of(request))->key(request, ret_len);
+}
+
 RLI_HOT static void sent(struct rli_request *request, rli_instant now)
 {
     engine_sink(discovery_of(request))->sent(request, now);
@@ -861,6 +866,7 @@ static bool canary_refused(struct rli_node *node, rli_instant now)
 }
 
 static const struct rli_sink primary_sink = {.build = build,
+                                             .key = routing_key,
                                              .sent = sent,
                                              .answered = answered,
                                              .lost = lost,

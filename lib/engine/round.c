@@ -285,6 +285,7 @@ static struct rli_request common_request(struct rli_round *round, rli_instant de
                                 .creates = rli_creates(round->kind),
                                 .extends = rli_kind_is(round->kind, RLI_EXTENDS),
                                 .cleans = rli_kind_is(round->kind, RLI_CLEANS),
+                                .syncs = rli_grants(round->kind) && !round->slots->lock->probe,
                                 .proves = may_prove(round) && life,
                                 .listens = rli_kind_is(round->kind, RLI_LISTENS) && !(round->ticket && round->ticket->lasts),
                                 .weight = weight_of(round),
@@ -381,7 +382,7 @@ bool rli_round_reclaim(struct rli_round *round, uint32_t node, rli_instant now)
 
     if (!rli_lock_counts(lock))
         return false;
-    request->reclaims = request->creates = true;
+    request->reclaims = request->creates = request->syncs = true;
     request->extends = request->whole_script = false;
     request->life = round->slots->ttl + rli_lock_delay(lock);
     return rli_node_send(request->route, request, NULL, 0, now);
@@ -393,7 +394,7 @@ bool rli_round_extend_again(struct rli_round *round, uint32_t node, rli_instant 
 
     if (request->resent)
         return false;
-    request->reclaims = request->creates = request->whole_script = false;
+    request->reclaims = request->creates = request->syncs = request->whole_script = false;
     request->extends = request->resent = true;
     request->life = 0;
     return rli_node_send(request->route, request, NULL, 0, now);

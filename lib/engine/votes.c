@@ -134,8 +134,7 @@ static bool needs_poll(const struct rli_round *round, const struct rli_answer *a
 
     if (is_query || rli_kind_is(round->kind, RLI_EXTENDS))
         return answer->outcome == RL_NODE_YES || answer->outcome == RL_NODE_ABSENT || answer->outcome == RL_NODE_HELD_BY_OTHER;
-    return answer->outcome == RL_NODE_YES && (rli_creates(round->kind) || rli_kind_is(round->kind, RLI_HAS_FENCE) ||
-                                              round->kind == RLI_CONFIRM || round->kind == RLI_RAISE);
+    return answer->outcome == RL_NODE_YES && rli_grants(round->kind);
 }
 
 static void confirmed(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now)
@@ -260,6 +259,29 @@ static bool send_plainly(struct rli_request *request, const struct rli_answer *a
     return rli_node_send(request->route, request, NULL, 0, now);
 }
 
+/* Only the random digits are compared: a later attempt may have written another permit behind them. */
+static bool names_token(const struct rli_reply *reply, const rl_lock *lock)
+{
+    return reply->text_len >= RLI_TOKEN_DIGITS && memcmp(reply->text, rli_lock_token(lock), RLI_TOKEN_DIGITS) == 0;
+}
+
+/* The reply to an extension ends with the token of the last lock that it has extended (D27). Returns the reply without that; or, if
+ * it belongs to another request, an empty array, which answers none. */
+static struct rli_reply without_token(const struct rli_round *round, enum rli_kind kind, const struct rli_reply *reply)
+{
+    uint32_t last = reply->type == RLI_ARRAY ? reply->ints : 0;
+    struct rli_reply bare = *reply;
+
+    while (last && reply->values[last - 1] != 1)
+        last--;
+    if (!last && (reply->type != RLI_INTEGER || reply->integer != 1))
+        return bare;
+    if (!last || !names_token(reply, round->slots[rli_min(last, round->count) - 1].lock))
+        return (struct rli_reply){.type = RLI_ARRAY, .text = ""};
+    bare.elements--;
+    return kind == RLI_EXTEND && bare.elements == 1 ? (struct rli_reply){.type = RLI_INTEGER, .integer = 1, .text = ""} : bare;
+}
+
 /* The vote that a reply is. *ret_values: of a batch of renewals, one number for each lock; else NULL. */
 static struct rli_answer decode(const struct rli_round *round, uint32_t node, const struct rli_reply *reply,
                                 const int64_t **ret_values)
@@ -267,6 +289,12 @@ static struct rli_answer decode(const struct rli_round *round, uint32_t node, co
     const rl_lock *lock = round->slots->lock;
     const struct rli_lock_type *type = rli_type_of(lock ? lock->type : RLI_MUTEX);
     enum rli_kind kind = round->kind == RLI_RENEW && !type->begin_batch ? RLI_EXTEND : rli_round_kind(round, node);
+    struct rli_reply bare;
+
+    if (rli_kind_is(kind, RLI_EXTENDS)) {
+        bare = without_token(round, kind, reply);
+        reply = &bare;
+    }
     struct rli_answer answer = type->decode ? type->decode(kind, reply, rli_lock_key(lock)) : rli_answer_from_reply(kind, reply);
 
     if (kind == RLI_RENEW && reply->type == RLI_ARRAY && reply->elements == round->count && reply->ints == round->count)
@@ -276,13 +304,15 @@ static struct rli_answer decode(const struct rli_round *round, uint32_t node, co
     return answer;
 }
 
-/* Is the reply a grant with a proof (D3)? That is the proof alone, or {fencing token, proof}. */
-RLI_COLD static bool decode_proved(enum rli_kind kind, const struct rli_reply *reply, struct rli_proof *ret_proof,
-                                   struct rli_answer *ret)
+/* Is the reply a grant of this lock with a proof (D3, D27)? That is the proof alone, or {fencing token, proof}. */
+RLI_COLD static bool decode_proved(enum rli_kind kind, const struct rli_reply *reply, const rl_lock *lock,
+                                   struct rli_proof *ret_proof, struct rli_answer *ret)
 {
     bool fenced = kind == RLI_GRANT;
 
     if (fenced ? reply->type != RLI_ARRAY || reply->elements != 2 || reply->ints != 1 : reply->type != RLI_BULK)
+        return false;
+    if (!names_token(reply, lock))
         return false;
     *ret_proof = rli_proof_read(reply->text, reply->text_len);
     *ret = fenced ? rli_answer_from_reply(kind, &(struct rli_reply){.type = RLI_INTEGER, .integer = reply->values[0]})
@@ -375,7 +405,7 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
             return;
         no_memory = true;
     }
-    if (!request->proves || !decode_proved(kind, reply, &proof, &answer))
+    if (!request->proves || !decode_proved(kind, reply, lock, &proof, &answer))
         answer = decode(round, request->node, reply, &values);
     if (send_plainly(request, &answer, now))
         return;
@@ -413,7 +443,7 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
         vote(request, &answer, values, now);
 }
 
-/* The server's canary was read behind what it granted. If that is another one by now, it may have forgotten who held the lock. */
+/* A sync or the server's canary was read behind what it granted. If that is another canary by now, it may have forgotten who held the lock. */
 RLI_HOT static void proved(struct rli_request *request, bool good, rli_instant now)
 {
     struct rli_answer answer = rli_answer_lost(good ? RL_NODE_YES : RL_NODE_GRACE, 0);
@@ -428,7 +458,7 @@ RLI_HOT static void proved(struct rli_request *request, bool good, rli_instant n
         answer.outcome = RL_NODE_ABSENT;
         round->slots->lock->e[request->node] = RLI_GONE;
         rli_keep_look(&engine_of(round)->keep, round->slots->lock, rli_now());
-    } else if (good && rli_round_doubts(round, round->slots, request->node)) {
+    } else if (good && request->creates && rli_round_doubts(round, round->slots, request->node)) {
         answer.outcome = rli_round_interpret(round, round->slots, request->node, RL_NODE_YES, rli_now()).outcome;
     }
     answer.unknown = answer.outcome != RL_NODE_YES;

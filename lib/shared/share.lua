@@ -14,7 +14,7 @@ local MOST_LINES, MOST_RESERVATIONS, MOST_RESERVED_MS, WINDOW_MS = 1024, 32, 600
 local is_plain = ARGV[1] == 'take' and ARGV[5] == '' and ARGV[6] == '' and not ARGV[7] or ARGV[1] == 'release'
 if (is_plain or ARGV[1] == 'extend') and is_reader(ARGV[3]) and (ARGV[2] ~= '1' or redis.pcall('EXISTS', KEYS[2]) == 0) then
   local reply = edit_sorted_list(ARGV[1], KEYS[1], ARGV[3], ARGV[4])
-  if reply then return reply end
+  if reply then return ARGV[1] == 'extend' and {1, ARGV[3]} or reply end
 end
 
 --#include hand_over
@@ -294,7 +294,7 @@ function operations.take(token, ms, entry, canary, px, grain)
   put(list, token, mode, ms)
   if in_turn then admit(list) end
   store(list, true)
-  local proof = canary and canary ~= '' and prove(canary)
+  local proof = canary and canary ~= '' and prove(canary, token)
   if proof then return fence and {fence, proof} or proof end
   return fence or redis.status_reply('OK')
 end
@@ -327,18 +327,18 @@ local function extend(list, token, ms)
   return line and not reserved_for(line.who) and 2 or 0
 end
 
--- Makes our line last at least ms. Returns 1; 2 if a writer or another holder has our permit; otherwise 0.
+-- Makes our line last at least ms. Returns {1, token}; 2 if a writer or another holder has our permit; otherwise 0.
 function operations.extend(token, ms)
   local list = load_list(KEYS[1])
   local answer = extend(list, token, ms)
   store(list)
-  return answer
+  return answer == 1 and {1, token} or answer
 end
 
 -- Extends a line for each key, by a token and ms for each, and answers like renew.lua. A key that occurs more than once is
 -- read and written once.
 function operations.renew()
-  local answers, elsewhere = {}, nil
+  local answers, elsewhere, extended = {}, nil, nil
   local function for_each_use(first, answer_for)
     for i = first, #KEYS do
       if KEYS[i] == KEYS[first] then answers[i] = answer_for(ARGV[2 * i + 1], ARGV[2 * i + 2]) end
@@ -361,7 +361,9 @@ function operations.renew()
       for_each_use(i, function() return string.find(words, 'WRONGTYPE', 1, true) and 2 or -1 end)
       elsewhere = string.match(words, 'READONLY%C*') or string.match(words, 'MASTERDOWN%C*') or elsewhere
     end
+    extended = answers[i] == 1 and ARGV[2 * i + 1] or extended
   end
+  answers[#KEYS + 1] = extended
   return elsewhere and redis.error_reply(elsewhere) or answers
 end
 
@@ -387,7 +389,7 @@ function operations.release(token)
   return answer
 end
 
--- Makes our line last at most ms, and tells the first waiter to look. Answers like extend.
+-- Makes our line last at most ms, and tells the first waiter to look. Returns 1, or else what extend would.
 function operations.shorten(token, ms)
   local list = load_list(KEYS[1])
   local line = find(list, token)

@@ -297,6 +297,7 @@ void rli_servers_free(struct rli_servers *servers, void (*drop)(struct rli_reque
         drop_all(&node->waiting, drop);
         drop_all(&node->owed, drop);
         drop_all(&node->trust.granted, drop);
+        drop_all(&node->unsynced, drop);
         rli_node_free(node);
         rli_free(node);
     }

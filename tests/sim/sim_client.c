@@ -730,7 +730,7 @@ static void check_fence(struct slot *slot)
     slot->fence = grant.fence;
     if ((grant.fence > 0) != (nature.fence != RL_FENCE_NONE))
         violated("client %d: the fencing token is %lld", slot->client, (long long)grant.fence);
-    if (!grant.fence || nature.hostile)
+    if (!grant.fence || (nature.hostile && !nature.shifts))
         return;
     if (grant.fence > servers_time_us() + RLI_MOST_LEAD)
         violated("client %d: the fencing token %lld has run away", slot->client, (long long)grant.fence);

@@ -38,6 +38,8 @@ struct peer {               /* of a connection, as the server sees it */
     size_t size;
     bool ended;   /* its end of stream has come, behind what is in `in` */
     bool garbled; /* it was sent what is no reply: nobody reads on */
+    bool shifted; /* it has had a reply too many or too few */
+    bool muted;   /* the reply to the present command is dropped */
     bool said_hello, resp3;
     char channel[64]; /* that it listens to */
 };
@@ -121,9 +123,15 @@ void servers_each_key(true_time when, void (*callback)(int server, const char *k
 
 /* ---- Messages ------------------------------------------------------------------------------------------------------------------------------ */
 
+static void send_reply(int conn, const char *bytes, size_t size)
+{
+    if (!peers[conn].muted)
+        net_reply(conn, bytes, size);
+}
+
 static void say(int conn, const char *bytes)
 {
-    net_reply(conn, bytes, strlen(bytes));
+    send_reply(conn, bytes, strlen(bytes));
 }
 
 static int message(char *ret, size_t room, const char *channel, const char *words)
@@ -476,7 +484,7 @@ static void was_asked_to_release(int conn, const char *token)
 /* An array of integers and texts. */
 static void reply_array(int conn)
 {
-    char bytes[16 + 24 * RLI_MAX_KEYS];
+    char bytes[512 + 24 * RLI_MAX_KEYS];
     int count = (int)lua_objlen(lua, -1), length = snprintf(bytes, sizeof bytes, "*%d\r\n", count);
 
     for (int i = 1; i <= count; i++) {
@@ -488,7 +496,7 @@ static void reply_array(int conn)
             length += snprintf(bytes + length, sizeof bytes - (size_t)length, ":%lld\r\n", (long long)lua_tonumber(lua, -1));
         lua_pop(lua, 1);
     }
-    net_reply(conn, bytes, (size_t)length);
+    send_reply(conn, bytes, (size_t)length);
 }
 
 static const char *nil(int conn)
@@ -519,7 +527,7 @@ static void reply_value(int conn)
     } else {
         length = snprintf(bytes, sizeof bytes, "%s", nil(conn));
     }
-    net_reply(conn, bytes, (size_t)length);
+    send_reply(conn, bytes, (size_t)length);
 }
 
 /* Only the leader's record is noted (S10.10). */
@@ -531,12 +539,18 @@ static void check_record(int conn, const char *key, const char *token)
         violated("server %d notes a record of %.8s, which does not hold the lock", net_conn_server(conn), token);
 }
 
+/* What an extension has answered, without the token behind a yes. */
+static int extension_answer(void)
+{
+    return lua_istable(lua, -1) && lua_objlen(lua, -1) == 2 ? 1 : (int)lua_tonumber(lua, -1);
+}
+
 /* The arguments of share.lua are the operation, a flag, and then usually a token. */
 static void note_shared_answer(int conn, int keys, char **args)
 {
     if (strcmp(args[0], "extend") == 0) {
-        say_of(conn, args[2], lua_tonumber(lua, -1) != 1);
-        was_asked_to_extend(conn, args[2], (int)lua_tonumber(lua, -1), false);
+        say_of(conn, args[2], extension_answer() != 1);
+        was_asked_to_extend(conn, args[2], extension_answer(), false);
     } else if (strcmp(args[0], "renew") == 0) {
         for (int i = 0; i < keys; i++) {
             lua_rawgeti(lua, -1, i + 1);
@@ -561,8 +575,8 @@ static void note_answer(int conn, int script, int keys, int argc, char **argv)
     if (script == RLI_SCRIPT_SHARE)
         note_shared_answer(conn, keys, argv + 3 + keys);
     if (script == RLI_SCRIPT_EXTEND) {
-        say_of(conn, argv[4], lua_tonumber(lua, -1) != 1);
-        was_asked_to_extend(conn, argv[4], (int)lua_tonumber(lua, -1), false);
+        say_of(conn, argv[4], extension_answer() != 1);
+        was_asked_to_extend(conn, argv[4], extension_answer(), false);
     }
     if (script == RLI_SCRIPT_PROCLAIM && lua_tonumber(lua, -1) == 1)
         check_record(conn, argv[3], argv[3 + keys]);
@@ -615,7 +629,7 @@ static void run_script(struct server *server, int conn, int script, int argc, ch
     if (is_batch(script, argc, argv) && !peers[conn].said_hello)
         violated("a batch goes to server %d, which has refused HELLO like a proxy", net_conn_server(conn));
     if (nature.clustered && (is_batch(script, argc, argv) || (script == RLI_SCRIPT_RENEW && keys > 1))) {
-        net_reply(conn, cross_slot, sizeof cross_slot - 1);
+        send_reply(conn, cross_slot, sizeof cross_slot - 1);
         return;
     }
     running = server;
@@ -628,7 +642,7 @@ static void run_script(struct server *server, int conn, int script, int argc, ch
         reply_value(conn);
     } else {
         int length = snprintf(bytes, sizeof bytes, "-ERR Error running script: %.200s\r\n", lua_tostring(lua, -1));
-        net_reply(conn, bytes, (size_t)length);
+        send_reply(conn, bytes, (size_t)length);
     }
     lua_pop(lua, 1);
     running_conn = -1;
@@ -753,6 +767,19 @@ static void note_command(int server, int conn, int argc, char **argv)
         note("server %d, connection %d: %s %.10s %.8s", server, conn, argv[0], argc > 1 ? argv[1] : "", argc > 2 ? argv[2] : "");
 }
 
+/* The command is carried out, but gets no reply, or another one first: an error, as after CLIENT UNBLOCK, or a yes. */
+static void shift_replies(int conn, const char *what)
+{
+    static const char *const extras[] = {"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n", "+OK\r\n", ":1\r\n", "*1\r\n:1\r\n"};
+
+    if (peers[conn].shifted || !strstr("SET GET TIME EVALSHA", what) || !one_in(8))
+        return;
+    peers[conn].shifted = true;
+    peers[conn].muted = one_in(3);
+    note("connection %d gets a reply too %s", conn, peers[conn].muted ? "few" : "many");
+    say(conn, extras[between(0, 3)]);
+}
+
 /* Something is wrong with the server, or with what it is. True: the command was not carried out. */
 static bool misbehaves(int conn, const char *what)
 {
@@ -773,6 +800,10 @@ static bool misbehaves(int conn, const char *what)
 
     if (world_now >= nature.chaos_ends || net_conn_server(conn) <= nature.safe)
         return false;
+    if (nature.shifts) {
+        shift_replies(conn, what);
+        return false;
+    }
     if (nature.hostile && one_in(50)) {
         say(conn, too_many[between(0, 3)]);
         return one_in(2);
@@ -827,6 +858,12 @@ static void command(int conn, int argc, char **argv)
     note_command(number, conn, argc, argv);
     if (misbehaves(conn, argv[0]) || topology_answers(conn, argc, argv) || redirects(conn, argc, argv))
         return;
+    if (strcmp(argv[0], "EVAL") == 0 && strcmp(argv[1], "return 'redlatch-sync:'..ARGV[1]") == 0) {
+        char text[48];
+        snprintf(text, sizeof text, "redlatch-sync:%s", argv[4]);
+        say_text(conn, text);
+        return;
+    }
     if (script_of(argv) == RLI_SCRIPT_DESIGNATE)
         waits_count_designation();
     else if (strcmp(argv[0], "SET") == 0 || strncmp(argv[0], "EVAL", 4) == 0)
@@ -944,6 +981,7 @@ static void carry_out(int conn)
         peer->size -= size;
         memmove(peer->in, peer->in + size, peer->size);
         command(conn, argc, argv);
+        peer->muted = false;
         free(copy);
     }
     if (peer->ended)

@@ -303,7 +303,7 @@ static void draw_topologies(uint64_t seed)
 
 bool world_excludes(void)
 {
-    return !nature.hostile &&
+    return (!nature.hostile || nature.shifts) &&
            (!nature.forgetful || nature.trust == RL_TRUST_STRICT || (nature.topologies && nature.trust == RL_TRUST_AUTO));
 }
 
@@ -348,6 +348,18 @@ static void draw_nesting(uint64_t seed)
     nature.users_rest = nature.chaos_ends = world_now + between(10000, 20000) * MS;
 }
 
+/* In one world of twenty on plain URLs. Nothing else is lost there, so only a reply of another request can lead to a second holder. */
+static void draw_shifts(uint64_t seed)
+{
+    nature.shifts = seed % 20 == 9 && seed / 1000000000 % 2 == 0 && seed < UINT64_C(4000000000);
+    if (!nature.shifts)
+        return;
+    nature.hostile = nature.storm = true;
+    nature.forgetful = nature.steps = nature.replicas = nature.dissent = false;
+    nature.safe = nature.forgetters = 0;
+    nature.trust = nature.long_leases ? RL_TRUST_ALL : RL_TRUST_AUTO;
+}
+
 static void note_range(void)
 {
     static const char *const names[] = {"a plain server", "a Sentinel service", "a cluster"};
@@ -387,12 +399,16 @@ void world_begin(uint64_t seed)
     draw_topologies(seed);
     draw_nesting(seed);
     draw_overload(seed);
+    draw_shifts(seed);
     note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s%s%s",
          (unsigned long long)seed, nature.servers, nature.quorum,
          nature.dissent ? ", a fence of nodes that clients disagree on" : fences[nature.fence],
          nature.forgetful ? ", that forget" : "", nature.clients, nature.storm ? " that want the same" : "",
          nature.long_leases ? "long" : "short", nature.renewing ? ", renewed" : "", (long long)nature.delay_most / 1000,
-         nature.may_kill ? "" : ", no CLIENT KILL", nature.hostile ? ", hostile servers" : "",
+         nature.may_kill ? "" : ", no CLIENT KILL",
+         nature.shifts    ? ", replies that shift"
+         : nature.hostile ? ", hostile servers"
+                          : "",
          nature.safe ? ", a quorum that is safe" : "", nature.clustered ? ", in cluster mode" : "",
          nature.several ? ", several locks at once" : "", nature.electing ? ", an election" : "", nature.calm ? ", no faults" : "",
          nature.newcomers ? ", trust auto with new clients" : trusts[nature.trust], nature.steps ? ", clocks that are stepped" : "",

@@ -266,10 +266,14 @@ static inline void serve_compare(struct server *s, struct conn *c, const struct 
         server_log(s, "2");
         return;
     }
-    say_number(s, c, ours ? 1 : k && a->script != RLI_SCRIPT_CONFIRM ? 2 : 0);
-    if (ours && a->script == RLI_SCRIPT_EXTEND)
+    if (ours && a->script == RLI_SCRIPT_EXTEND) {
         k->expires = rli_max(k->expires, fake.now + argument(a, 0) * MS);
-    else if (ours && a->script != RLI_SCRIPT_CONFIRM)
+        answer(c, "*2\r\n:1\r\n$%zu\r\n%s\r\n", strlen(k->token), k->token);
+        server_log(s, "1");
+        return;
+    }
+    say_number(s, c, ours ? 1 : k && a->script != RLI_SCRIPT_CONFIRM ? 2 : 0);
+    if (ours && a->script != RLI_SCRIPT_CONFIRM)
         k->expires = 0;
 }
 
@@ -329,7 +333,7 @@ static inline int renew_key(struct server *s, const ts_words *w, int i)
 /* "RENEW [a#1 for 1000: 1; b#2 for 1000: 2]". A token of no length is #0. */
 static inline void serve_renew(struct server *s, struct conn *c, const ts_words *w)
 {
-    int count = atoi(w->word[2]);
+    int count = atoi(w->word[2]), answers[RLI_MAX_KEYS], token = 0;
 
     assert_int_equal(w->count, 3 + 3 * count);
     for (int i = 0; i < count && s->denied_key; i++)
@@ -348,9 +352,14 @@ static inline void serve_renew(struct server *s, struct conn *c, const ts_words 
     s->renewals++;
     s->renewed += count;
     server_log(s, "[");
-    answer(c, "*%d\r\n", count);
     for (int i = 0; i < count; i++)
-        answer(c, ":%d\r\n", renew_key(s, w, i));
+        if ((answers[i] = renew_key(s, w, i)) == 1)
+            token = 3 + count + 2 * i;
+    answer(c, "*%d\r\n", count + (token != 0));
+    for (int i = 0; i < count; i++)
+        answer(c, ":%d\r\n", answers[i]);
+    if (token)
+        answer(c, "$%zu\r\n%.*s\r\n", w->len[token], (int)w->len[token], w->word[token]);
     server_log(s, "]");
 }
 
@@ -513,6 +522,9 @@ static inline void serve_command(struct server *s, struct conn *c, const ts_word
         answer_text(c, text);
     } else if (ts_resp_is(w, "TIME")) {
         serve_time(s, c);
+    } else if (ts_resp_is(w, "EVAL") && strncmp(w->word[1], "return 'redlatch-sync:'", 23) == 0) {
+        snprintf(text, sizeof text, "redlatch-sync:%.*s", (int)w->len[4], w->word[4]);
+        answer_text(c, text);
     } else if (is_about_canary(w)) {
         serve_canary(s, c, w);
     } else if (ts_resp_is(w, "SET") || ts_resp_is(w, "EVAL") || ts_resp_is(w, "EVALSHA")) {

@@ -3,11 +3,11 @@
 --
 -- KEYS    lock
 -- ARGV    token, ms
--- Result  1 extended, 0 absent or reserved, 2 another's
+-- Result  {1, token} extended (D27), 0 absent or reserved, 2 another's
 
 --#include reservation
 
 local token = redis.call('GET', KEYS[1])
 if token ~= ARGV[1] then return token and not reserved_for(token) and 2 or 0 end
 if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-return 1
+return {1, token}

@@ -24,5 +24,5 @@ if not ARGV[6] then return fence end
 
 --#include proof
 
-local proof = prove(ARGV[6])
+local proof = prove(ARGV[6], ARGV[1])
 return proof and {fence, proof} or fence

@@ -3,12 +3,13 @@
 --
 -- KEYS    each lock
 -- ARGV    token and ms for each lock
--- Result  for each lock: 1 extended, 0 absent or reserved, 2 another's, -1 error; or one error if the server is no primary
+-- Result  for each lock: 1 extended, 0 absent or reserved, 2 another's, -1 error; then the token of the last that was
+--         extended, if any (D27). One error instead if the server is no primary
 
 --#include reservation
 
 local answers = {}
-local elsewhere
+local elsewhere, last
 for i, key in ipairs(KEYS) do
   local ms, answer = ARGV[2 * i], 1
   local token = redis.pcall('GET', key)
@@ -22,6 +23,7 @@ for i, key in ipairs(KEYS) do
   else
     answer = token and not reserved_for(token) and 2 or 0
   end
-  answers[i] = answer
+  answers[i], last = answer, answer == 1 and token or last
 end
+answers[#KEYS + 1] = last
 return elsewhere and redis.error_reply(elsewhere) or answers

@@ -12,4 +12,4 @@ local value = redis.call('GET', KEYS[1])
 local place = value and reserved_for(value)
 if value and (not place or place ~= (ARGV[3] or place)) then return false end
 local done = redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-return ARGV[4] and prove(ARGV[4]) or done
+return ARGV[4] and prove(ARGV[4], ARGV[1]) or done

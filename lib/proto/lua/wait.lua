@@ -52,7 +52,7 @@ local function wait(key, queue)
       return 2
     end
     redis.call('SET', key, ARGV[2], 'PX', ARGV[3])
-    return ARGV[7] and ARGV[7] ~= '' and prove(ARGV[7]) or 1
+    return ARGV[7] and ARGV[7] ~= '' and prove(ARGV[7], ARGV[2]) or 1
   end
   local window = first and opens_window(first)
   if ARGV[6] == '1' and rank > 0 then return {0, 20, drop_ahead(queue, rank, first)} end

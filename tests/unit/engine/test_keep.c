@@ -646,7 +646,9 @@ static void a_proxy_may_misroute_a_batch(void **state)
     options.renew_batch = 64;
     begin_keeping(1, &options);
     keep_many(locks, 2, 10000);
-    net.servers[0].says_of_batches = "*2\r\n:1\r\n:0\r\n";
+    char reply[64];
+    snprintf(reply, sizeof reply, "*3\r\n:1\r\n:0\r\n$32\r\n%s\r\n", rl_lock_token(locks[0]));
+    net.servers[0].says_of_batches = reply;
     go_on(0);
     expect_told("");
     assert_int_equal(net.servers[0].refused, 1);

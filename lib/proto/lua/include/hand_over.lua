@@ -30,10 +30,8 @@ local function pass(key, queue)
       if left then ms = string.format('%.0f', math.min(ms, left)) end
       local failed = redis.pcall('SET', key, given and token or '~' .. name, 'PX', ms).err
       given = given and not failed
-      local more = given and ' ' .. token or ''
       local prefix = given and wanted ~= '' and (string.match(name, ' (.*)redlatch%-wake:') or '')
-      local proof = prefix and prove(prefix .. 'redlatch-trust')
-      if proof then more = more .. '\n' .. proof end
+      local more = given and ' ' .. (prefix and prove(prefix .. 'redlatch-trust', token) or token) or ''
       local heard = left or tell(place, given and 'yours' or 'go', more)
       if type(heard) == 'table' then redis.pcall('ZADD', queue, score, place) end
       if failed or type(heard) == 'table' then break end

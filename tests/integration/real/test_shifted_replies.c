@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: MIT */
+/* test_shifted_replies.c - on real servers, a reply that belongs to another request grants nothing (D27), and what that costs. */
+#include "real.h"
+
+struct job {
+    rl_client *client;
+    const char *name;
+    int status;
+    pthread_t thread;
+};
+
+static void *acquire_once(void *data)
+{
+    struct job *job = data;
+
+    job->status = refused(job->client, job->name, LONG, 0, NULL);
+    return NULL;
+}
+
+static void begin_job(struct job *job)
+{
+    ts_equal(pthread_create(&job->thread, NULL, acquire_once, job), 0);
+}
+
+static int status_of(struct job *job)
+{
+    ts_equal(pthread_join(job->thread, NULL), 0);
+    return job->status;
+}
+
+static rl_client *warm_client(const char *url, int trust)
+{
+    rl_options options = options_with(SOON, 300);
+
+    options.trust = trust;
+    rl_client *client = client_with(url, &options);
+    ts_equal(rl_release(taken(client, "warm", LONG)), RL_OK);
+    return client;
+}
+
+/* Returns the id of the client whose write is paused, or 0. */
+static long paused_client(ts_server *server)
+{
+    const char *list = ts_ok(server, "CLIENT LIST");
+    const char *line = strstr(list, " flags=b");
+
+    while (line && line > list && line[-1] != '\n')
+        line--;
+    return line ? strtol(line + strlen("id="), NULL, 10) : 0;
+}
+
+static bool has_paused_client(void *server)
+{
+    return paused_client(server) != 0;
+}
+
+/* Redis 7.0 then answers the paused write twice. Later servers ignore the command, and the lock is busy. */
+static void client_unblock_grants_no_held_lock(void **state)
+{
+    static const int trusts[] = {RL_TRUST_AUTO, RL_TRUST_ALL};
+    (void)state;
+
+    for (size_t i = 0; i < sizeof trusts / sizeof *trusts; i++) {
+        ts_proxy *proxy = ts_proxy_to(P1);
+        rl_client *client = warm_client(ts_proxy_url(proxy), trusts[i]);
+        struct job first = {.client = client, .name = i ? "free" : "free too"};
+        struct job second = {.client = client, .name = "held"};
+        int64_t sets = ts_proxy_requests(proxy, "SET");
+
+        (void)ts_del(P1, "rl:afterwards");
+        hold(P1, "rl:held", LONG);
+        bool pauses = strcmp(ts_command(P1, "CLIENT PAUSE 20000 WRITE"), "OK") == 0;
+        if (pauses) {
+            begin_job(&first);
+            ts_check(ts_eventually(SOON, has_paused_client, P1), "no write is paused");
+            begin_job(&second);
+            ts_check(ts_proxy_wait_requests(proxy, "SET", sets + 2, SOON), "the second write was not sent");
+            (void)ts_ok(P1, "CLIENT UNBLOCK %ld ERROR", paused_client(P1));
+            (void)ts_ok(P1, "CLIENT UNPAUSE");
+            if (status_of(&first) == RL_OK)
+                first.name = "afterwards";
+            ts_check(status_of(&second) != RL_OK, "a held lock was granted");
+            ts_equal(refused(client, first.name, LONG, SOON, NULL), RL_OK);
+        }
+        rl_client_free(client);
+        ts_proxy_stop(proxy);
+        if (!pauses)
+            skip();
+    }
+}
+
+/* A waiter's script brings its own proof, so no check follows it. This one has a right clock and canary. */
+static void a_proof_for_another_token_grants_nothing(void **state)
+{
+    char proof[300];
+    char reply[340];
+    rl_lock *lock = NULL;
+    (void)state;
+
+    ts_proxy *proxy = ts_proxy_to(P1);
+    rl_client *client = warm_client(ts_proxy_url(proxy), RL_TRUST_AUTO);
+    char *canary = ts_get(P1, "rl:redlatch-trust");
+    hold(P1, "rl:held", LONG);
+    const redisReply *time = ts_reply(P1, "TIME");
+    snprintf(proof, sizeof proof, "%032d\n%s%06ld %s", 1, time->element[0]->str, strtol(time->element[1]->str, NULL, 10), canary);
+    snprintf(reply, sizeof reply, "$%zu\r\n%s\r\n", strlen(proof), proof);
+    ts_proxy_answer(proxy, "EVALSHA", 1, reply);
+    ts_proxy_answer(proxy, "EVAL", 1, reply);
+    int64_t before = ts_proxy_requests(proxy, "EVALSHA") + ts_proxy_requests(proxy, "EVAL");
+    ts_check(take(client, "held", LONG, 500 + ts_held_up_ms(), NULL, &lock) != RL_OK, "a held lock was granted");
+    ts_in_time(ts_proxy_requests(proxy, "EVALSHA") + ts_proxy_requests(proxy, "EVAL") > before, "the wait sent no script");
+    free(canary);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
+static int64_t requests_of_a_cycle(ts_proxy *proxy, rl_client *client)
+{
+    int64_t before = ts_proxy_seen(proxy).requests - ts_proxy_requests(proxy, "INFO") - ts_proxy_requests(proxy, "EXISTS");
+    rl_lock *lock = taken(client, "a", LONG);
+
+    ts_equal(rl_release(lock), RL_OK);
+    return ts_proxy_seen(proxy).requests - ts_proxy_requests(proxy, "INFO") - ts_proxy_requests(proxy, "EXISTS") - before;
+}
+
+/* SET and the release; by default TIME and GET as well, and under trust all one sync. */
+static void the_cost_of_a_cycle(void **state)
+{
+    (void)state;
+    for (int all = 0; all < 2; all++) {
+        ts_proxy *proxy = ts_proxy_to(P1);
+        rl_client *client = warm_client(ts_proxy_url(proxy), all ? RL_TRUST_ALL : RL_TRUST_AUTO);
+
+        ts_equal(requests_of_a_cycle(proxy, client), all ? 3 : 4);
+        rl_client_free(client);
+        ts_proxy_stop(proxy);
+    }
+}
+
+static void a_user_without_time_still_locks(void **state)
+{
+    (void)state;
+    ts_server *server = ts_server_start(NULL);
+    (void)ts_ok(server, "ACL SETUSER default -time");
+    ts_proxy *proxy = ts_proxy_to(server);
+    rl_client *client = warm_client(ts_proxy_url(proxy), RL_TRUST_ALL);
+    int64_t refusals = ts_proxy_requests(proxy, "TIME");
+
+    ts_equal(requests_of_a_cycle(proxy, client), 3);
+    ts_equal(ts_proxy_requests(proxy, "TIME"), refusals);
+
+    rl_report *report = new_report();
+    (void)ts_ok(server, "ACL SETUSER default -eval");
+    ts_equal(refused(client, "b", LONG, 0, report), RL_E_AUTH);
+    check_said(report, 0, RL_NODE_ERROR, "'eval'");
+    ts_check(ts_wait_absent(server, "rl:b", SOON), "the grant that did not count was left behind");
+    rl_report_free(report);
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+    ts_server_stop(server);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        REAL_TEST(client_unblock_grants_no_held_lock),
+        REAL_TEST(a_proof_for_another_token_grants_nothing),
+        REAL_TEST(the_cost_of_a_cycle),
+        REAL_TEST(a_user_without_time_still_locks),
+    };
+
+    return REAL_RUN("shifted_replies", tests);
+}

@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: MIT */
+/* test_sync.c - no grant or extension counts on a reply that belongs to another request (D27). */
+#include "../servers.h"
+
+enum { TTL = 10000 };
+
+#define SERVER (&net.servers[0])
+
+/* A client that is connected, and has sent all that a first lock needs. */
+static void begin_warm(int trust, int fence)
+{
+    rl_options options = test_options();
+
+    options.trust = trust;
+    options.fence = fence;
+    begin_with(fence == RL_FENCE_NODE ? 3 : 1, &options);
+    assert_int_equal(let_go(hold("warm", TTL)), RL_OK);
+}
+
+/* The server executes what was asked, and its replies wait in the connection. */
+static struct conn *execute(void)
+{
+    SERVER->mute = true;
+    settle();
+    return joined(SERVER);
+}
+
+static void insert_reply(struct conn *c, const char *reply)
+{
+    size_t size = strlen(reply);
+
+    memmove(c->down + size, c->down, c->down_size);
+    memcpy(c->down, reply, size); // NOLINT(bugprone-not-null-terminated-result): it is a stream
+    c->down_size += size;
+}
+
+static void drop_reply(struct conn *c)
+{
+    size_t size = (size_t)ts_resp_length(c->down, c->down_size);
+
+    c->down_size -= size;
+    memmove(c->down, c->down + size, c->down_size);
+}
+
+static void deliver(void)
+{
+    SERVER->mute = false;
+    pass(TTL / 2 * MS);
+}
+
+static void an_extra_reply_grants_nothing(void **state)
+{
+    static const int trusts[] = {RL_TRUST_ALL, RL_TRUST_AUTO};
+    (void)state;
+
+    for (size_t i = 0; i < sizeof trusts / sizeof *trusts; i++) {
+        begin_warm(trusts[i], RL_FENCE_NONE);
+        hold_by_other(SERVER, "held", TTL * MS);
+        struct rli_op *first = start_acquire("free", TTL, 0);
+        struct rli_op *second = start_acquire("held", TTL, 0);
+        insert_reply(execute(), "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
+        deliver();
+        assert_int_not_equal(take(second, NULL), RL_OK);
+        assert_int_not_equal(take(first, NULL), RL_OK);
+        assert_int_equal(holder(SERVER, "free"), 0);
+        assert_int_equal(node_of(0)->counts->losses, 0);
+        assert_int_equal(let_go(hold("free", TTL)), RL_OK);
+        end();
+    }
+}
+
+static void a_missing_reply_grants_nothing(void **state)
+{
+    static const int trusts[] = {RL_TRUST_ALL, RL_TRUST_AUTO};
+    (void)state;
+
+    for (size_t i = 0; i < sizeof trusts / sizeof *trusts; i++) {
+        begin_warm(trusts[i], RL_FENCE_NONE);
+        hold_by_other(SERVER, "held", TTL * MS);
+        struct rli_op *first = start_acquire("held", TTL, 0);
+        struct rli_op *second = start_acquire("free", TTL, 0);
+        drop_reply(execute());
+        deliver();
+        assert_int_not_equal(take(first, NULL), RL_OK);
+        assert_int_not_equal(take(second, NULL), RL_OK);
+        end();
+    }
+}
+
+/* The replies of a whole write come twice, as if they were those of the next. */
+static void an_earlier_sync_shows_nothing(void **state)
+{
+    char replies[256];
+    rl_lock *lock = NULL;
+    (void)state;
+
+    begin_warm(RL_TRUST_ALL, RL_FENCE_NONE);
+    hold_by_other(SERVER, "held", TTL * MS);
+    struct rli_op *op = start_acquire("free", TTL, 0);
+    struct conn *c = execute();
+    snprintf(replies, sizeof replies, "%.*s", (int)c->down_size, c->down);
+    SERVER->mute = false;
+    settle();
+    assert_int_equal(take(op, &lock), RL_OK);
+    op = start_acquire("held", TTL, 0);
+    insert_reply(execute(), replies);
+    deliver();
+    assert_int_not_equal(take(op, NULL), RL_OK);
+    drop(lock);
+    end();
+}
+
+static void an_extension_needs_its_own_token(void **state)
+{
+    rl_lock *locks[2];
+    (void)state;
+
+    for (int bare = 0; bare < 2; bare++) {
+        begin_warm(RL_TRUST_ALL, RL_FENCE_NONE);
+        locks[0] = hold("kept", TTL);
+        locks[1] = hold("taken", TTL);
+        hold_by_other(SERVER, "taken", TTL * MS);
+        struct rli_op *first = bare ? start_release(locks[0]) : start_extend(locks[0], 2 * (int64_t)TTL);
+        struct rli_op *second = start_extend(locks[1], 2 * (int64_t)TTL);
+        insert_reply(execute(), "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
+        deliver();
+        assert_int_not_equal(take(second, NULL), RL_OK);
+        assert_true(rl_lock_remaining_ms(locks[1]) < TTL);
+        (void)take(first, NULL);
+        for (int i = bare; i < 2; i++)
+            drop(locks[i]);
+        end();
+    }
+}
+
+/* The grant is in step, and the reply to the mint behind it is not. */
+static void a_fencing_token_is_not_taken_from_another_reply(void **state)
+{
+    (void)state;
+    begin_warm(RL_TRUST_ALL, RL_FENCE_NODE);
+    forget_logs();
+    struct rli_op *op = start_acquire("a", TTL, 0);
+    net.servers[1].mute = net.servers[2].mute = true;
+    settle();
+    assert_null(strstr(SERVER->log, "MINT"));
+    net.servers[1].mute = net.servers[2].mute = false;
+    struct conn *c = execute();
+    assert_non_null(strstr(SERVER->log, "MINT"));
+    insert_reply(c, ":1\r\n");
+    deliver();
+    assert_int_not_equal(take(op, NULL), RL_OK);
+    end();
+}
+
+/* Each write has one sync, and a grant for which none was free gets a later one. */
+static void more_writes_than_syncs(void **state)
+{
+    enum { WRITES = RLI_MOST_PROOFS + 3 };
+    struct rli_op *ops[WRITES];
+    rl_lock *lock = NULL;
+    char name[16];
+    (void)state;
+
+    begin_warm(RL_TRUST_ALL, RL_FENCE_NONE);
+    int64_t before = node_of(0)->conn.syncs_sent;
+    for (int i = 0; i < WRITES; i++) {
+        snprintf(name, sizeof name, "%d", i);
+        ops[i] = start_acquire(name, TTL, 0);
+        (void)execute();
+    }
+    SERVER->mute = false;
+    settle();
+    assert_int_equal(node_of(0)->conn.syncs_sent - before, RLI_MOST_PROOFS + 1);
+    for (int i = 0; i < WRITES; i++) {
+        assert_int_equal(take(ops[i], &lock), RL_OK);
+        drop(lock);
+    }
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_extra_reply_grants_nothing),
+        cmocka_unit_test(a_missing_reply_grants_nothing),
+        cmocka_unit_test(an_earlier_sync_shows_nothing),
+        cmocka_unit_test(an_extension_needs_its_own_token),
+        cmocka_unit_test(a_fencing_token_is_not_taken_from_another_reply),
+        cmocka_unit_test(more_writes_than_syncs),
+    };
+
+    return cmocka_run_group_tests_name("sync", tests, NULL, NULL);
+}
