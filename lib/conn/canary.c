@@ -615,7 +615,7 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
     node->conn.replica = sight->replica;
     node->conn.master_at = sight->replica ? RLI_GONE : node->begun;
     trust->retry_at = rli_add(now, blind_for);
-    trust->unproved = trust->unmarked = false;
+    trust->unproved = trust->unmarked = trust->untimed = false;
     trust->proved_to = 0;
     trust->blind = sight->denied || !node->keeps_locks || (node->env->trust && lacks_ids(node));
     if (!node->env->trust)

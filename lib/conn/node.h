@@ -7,7 +7,7 @@
  *
  * Invariants:
  * - Replies match requests in the order of writing. An extra or malformed reply ends the connection. A grant waits until
- *   a later reply shows that none was added or dropped before it, unless it names its token (D27).
+ *   a later reply shows that none was added or dropped before it, unless it names its token (D29).
  * - A request that creates a key is written at most once. If its connection is lost before the reply,
  *   the next connection first kills that one on the server (S3.4).
  * - A request waits for a connection until its deadline, and at most RLI_MAX_WAITING wait (S11). */

@@ -130,7 +130,7 @@ struct rli_connection { /* zeroed when it ends */
     int64_t canary_read_ms;  /* ... and the one before its canary was last found under a fresh poll (T11); 0 = never */
     uint64_t synced_to;      /* the end of the last sync in the stream (sync.h) */
     int64_t syncs_sent;
-    bool syncs_by_script;
+    enum { RLI_SYNC_BY_DEFAULT, RLI_SYNC_BY_SCRIPT, RLI_SYNC_BY_TIME } sync_by; /* the latter two: the other has failed */
     const struct rli_request *to_sync; /* the next flush ends with a sync for this one; NULL: with none */
     uint64_t canary_moved_at;          /* the stream's length when the canary got another key */
     struct {                           /* a write of the canary that waits for a poll (T3) */

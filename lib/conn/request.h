@@ -36,7 +36,7 @@ struct rli_request {
     bool extends : 1;  /* it makes leases longer */
     bool reclaims : 1; /* ... and, since the server forgot the lock, now puts it back */
     bool proves : 1;   /* it is a script that reads the canary and the clock by itself, behind its write */
-    bool syncs : 1;    /* a yes counts only once it is known to be the reply to this request (D27) */
+    bool syncs : 1;    /* a yes counts only once it is known to be the reply to this request (D29) */
     bool resent : 1;   /* sent a second time, after its connection broke */
     bool rejoins : 1;  /* it waited for a connection in place of one that broke: the node may have forgotten its keys */
     bool whole_script : 1; /* sent as EVAL */

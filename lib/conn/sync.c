@@ -24,7 +24,7 @@ void rli_sync_send(struct rli_node *node, rli_instant now)
     const struct rli_request *request = node->conn.to_sync;
     struct rli_request *sync = &node->syncs[node->conn.syncs_sent % RLI_MOST_PROOFS];
     /* A canary check begins with TIME, whose reply could take the place of this one. */
-    bool by_script = node->conn.syncs_by_script || node->env->trust || !rli_node_is_direct(node);
+    bool by_script = node->conn.sync_by ? node->conn.sync_by == RLI_SYNC_BY_SCRIPT : node->env->trust || !rli_node_is_direct(node);
     RLI_BORROW_COMMAND(command, node->env, own);
 
     node->conn.to_sync = NULL;
@@ -49,25 +49,30 @@ void rli_sync_hold_back(struct rli_node *node, struct rli_request *request)
     request->state = RLI_REQUEST_OWED;
 }
 
-static bool is_reply_to(const struct rli_request *sync, const struct rli_reply *reply)
+static bool is_reply_to(const struct rli_node *node, const struct rli_request *sync, const struct rli_reply *reply)
 {
-    if (!sync->whole_script)
-        return rli_time_from_reply(reply) && !reply->ints; /* Scripts return pairs of integers, too. */
-    return reply->type == RLI_BULK && strncmp(reply->text, SYNC_TAG, sizeof SYNC_TAG - 1) == 0 &&
-           strtoll(reply->text + sizeof SYNC_TAG - 1, NULL, 10) == sync->fence;
+    if (sync->whole_script)
+        return reply->type == RLI_BULK && strncmp(reply->text, SYNC_TAG, sizeof SYNC_TAG - 1) == 0 &&
+               strtoll(reply->text + sizeof SYNC_TAG - 1, NULL, 10) == sync->fence;
+    if (reply->type == RLI_ERROR)
+        return node->conn.sync_by == RLI_SYNC_BY_TIME && rli_is_withheld(reply) && strcasestr(reply->text, "'time'");
+    return rli_time_from_reply(reply) && !reply->ints; /* Scripts return pairs of integers, too. */
 }
 
-/* Any other reply to TIME leaves it to the script to decide. If that is refused, the requests fail with its error. */
+/* Any other reply to TIME leaves it to the script to decide. For a user who may not run that, even a refusal of TIME will do.
+ * Another error fails the requests. */
 bool rli_sync_answered(struct rli_node *node, const struct rli_request *sync, const struct rli_reply *reply, rli_instant now)
 {
-    bool in_step = is_reply_to(sync, reply), retries = !in_step && !sync->whole_script;
+    bool in_step = is_reply_to(node, sync, reply);
+    bool retries = !in_step && (sync->whole_script ? rli_is_withheld(reply) : node->conn.sync_by != RLI_SYNC_BY_TIME);
     struct rli_queue held;
 
     if (!in_step && !retries && reply->type != RLI_ERROR)
         return false;
-    node->conn.syncs_by_script |= retries;
-    if (retries)
+    if (retries) {
+        node->conn.sync_by = sync->whole_script ? RLI_SYNC_BY_TIME : RLI_SYNC_BY_SCRIPT;
         node->conn.synced_to = 0;
+    }
     rli_queue_take(&held, &node->unsynced);
     for (struct rli_request *request; (request = rli_queue_pop(&held));) {
         if (node->conn.to_sync == request)

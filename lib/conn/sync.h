@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sync.h - holds a reply back until a later one shows that each reply has gone to its own request (D27).
+/* sync.h - holds a reply back until a later one shows that each reply has gone to its own request (D29).
  *
  * Replies are matched by position, so one too many or too few gives a request the answer to another. Where no canary check follows
  * a grant, the write ends with a command whose reply looks like no other: TIME, or a script that returns a serial number. */

@@ -265,7 +265,7 @@ static bool names_token(const struct rli_reply *reply, const rl_lock *lock)
     return reply->text_len >= RLI_TOKEN_DIGITS && memcmp(reply->text, rli_lock_token(lock), RLI_TOKEN_DIGITS) == 0;
 }
 
-/* The reply to an extension ends with the token of the last lock that it has extended (D27). Returns the reply without that; or, if
+/* The reply to an extension ends with the token of the last lock that it has extended (D29). Returns the reply without that; or, if
  * it belongs to another request, an empty array, which answers none. */
 static struct rli_reply without_token(const struct rli_round *round, enum rli_kind kind, const struct rli_reply *reply)
 {
@@ -304,7 +304,7 @@ static struct rli_answer decode(const struct rli_round *round, uint32_t node, co
     return answer;
 }
 
-/* Is the reply a grant of this lock with a proof (D3, D27)? That is the proof alone, or {fencing token, proof}. */
+/* Is the reply a grant of this lock with a proof (D3, D29)? That is the proof alone, or {fencing token, proof}. */
 RLI_COLD static bool decode_proved(enum rli_kind kind, const struct rli_reply *reply, const rl_lock *lock,
                                    struct rli_proof *ret_proof, struct rli_answer *ret)
 {

@@ -62,7 +62,7 @@ struct nature {
     bool several;       /* users take some of them at once */
     int safe;           /* nothing ever happens to the first so many servers, nor to clients: a quorum, or none */
     bool hostile;       /* servers answer what nobody asked: nothing they say is worth anything, but everything ends */
-    bool shifts;        /* of those: they only add or drop one reply on a connection, and locks must still exclude (D27) */
+    bool shifts;        /* of those: they only add or drop one reply on a connection, and locks must still exclude (D29) */
     int64_t delay_most; /* of a segment */
     bool may_kill;      /* CLIENT KILL is allowed */
     true_time chaos_ends;

@@ -39,6 +39,7 @@ typedef struct ts_player {
     int fd;
     char *in; /* read, not yet taken */
     size_t in_len, in_room;
+    bool owes; /* It has left a command unanswered, which the reply to a sync must not overtake. */
 } ts_player;
 
 typedef struct ts_entry {
@@ -300,6 +301,14 @@ static bool answer_honestly(ts_player *player, const ts_words *words)
         ts_sha1_hex(words->word[2], words->len[2], digest);
         return send_bulk(player, digest);
     }
+    if (ts_resp_is(words, TS_SYNC)) {
+        snprintf(text, sizeof text, "redlatch-sync:%.*s", (int)words->len[4], words->word[4]);
+        return send_bulk(player, text);
+    }
+    if ((ts_resp_is(words, "EVALSHA") || ts_resp_is(words, "EVAL")) && words->count == 6 && *words->word[2] == '1') {
+        snprintf(text, sizeof text, "%.*s", (int)words->len[4], words->word[4]); /* an extension */
+        return send_text(player, "*2\r\n:1\r\n") && send_bulk(player, text);
+    }
     if (ts_resp_is(words, "INFO")) {
         snprintf(text, sizeof text, "# Server\r\nredis_version:7.0.15\r\nrun_id:%040d\r\ntcp_port:%d\r\n", player->hostile->port,
                  player->hostile->port);
@@ -343,11 +352,12 @@ static bool answer_from_table(ts_player *player, const ts_words *words)
 {
     ts_entry entry;
     pthread_mutex_lock(&player->hostile->lock);
-    bool found = find_entry(player->hostile, words, &entry);
+    bool found = !ts_resp_is(words, TS_SYNC) && find_entry(player->hostile, words, &entry);
     pthread_mutex_unlock(&player->hostile->lock);
     if (!found) {
-        return answer_honestly(player, words);
+        return (player->owes && ts_resp_is(words, TS_SYNC)) || answer_honestly(player, words);
     }
+    player->owes |= entry.bytes == NULL;
     return entry.bytes == NULL || send_all(player, entry.bytes, entry.len);
 }
 

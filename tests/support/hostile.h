@@ -80,7 +80,7 @@ void ts_hostile_script(ts_hostile *hostile, int connection, const ts_step *scrip
 
 /* The table: what a command of this name is answered with (any case, two words for a subcommand; NULL = every name that is not in
  * the table). Bytes not copied; NULL = no answer at all. Without it: what an empty server says to AUTH, SELECT, CLIENT ..., SCRIPT
- * LOAD (the true digest), PING, SET (+OK), GET (nil), EVAL and EVALSHA (:1), DEL (:1), INFO; else -ERR unknown command.
+ * LOAD (the true digest), PING, SET (+OK), GET (nil), EVAL and EVALSHA (:1, or {1, token} to an extension), DEL (:1), INFO; else -ERR unknown command.
  * ts_hostile_answer_once: only the next such command; these are used up first, in the order of their making. */
 void ts_hostile_answer(ts_hostile *hostile, const char *command, const char *bytes);
 void ts_hostile_answer_len(ts_hostile *hostile, const char *command, const char *bytes, size_t len);

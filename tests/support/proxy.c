@@ -330,7 +330,8 @@ static char *take_answer(ts_proxy *proxy, const ts_words *words)
 {
     for (size_t i = 0; i < proxy->answer_count; i++) {
         ts_canned *answer = &proxy->answers[i];
-        if (answer->times != 0 && ts_resp_is(words, answer->name)) {
+        bool is_spared = ts_resp_is(words, TS_SYNC) && answer->name != NULL && strcmp(answer->name, "EVAL") == 0;
+        if (answer->times != 0 && ts_resp_is(words, answer->name) && !is_spared) {
             answer->times -= answer->times > 0;
             return copy(answer->bytes);
         }

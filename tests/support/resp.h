@@ -25,4 +25,8 @@ bool ts_resp_words(const char *bytes, size_t len, ts_words *ret_words);
 /* Whether a request has this name: any case; two words for a subcommand ("CLIENT KILL"); NULL matches every request. */
 bool ts_resp_is(const ts_words *words, const char *name);
 
+/* The name of the script that ends a write of the library and returns its argument (D29). Fixtures leave it out of what a test
+ * makes them answer to EVAL. */
+#define TS_SYNC "EVAL return 'redlatch-sync:'..ARGV[1]"
+
 #endif

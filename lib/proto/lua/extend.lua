@@ -3,7 +3,7 @@
 --
 -- KEYS    lock
 -- ARGV    token, ms
--- Result  {1, token} extended (D27), 0 absent or reserved, 2 another's
+-- Result  {1, token} extended (D29), 0 absent or reserved, 2 another's
 
 --#include reservation
 

@@ -4,7 +4,7 @@
 -- KEYS    each lock
 -- ARGV    token and ms for each lock
 -- Result  for each lock: 1 extended, 0 absent or reserved, 2 another's, -1 error; then the token of the last that was
---         extended, if any (D27). One error instead if the server is no primary
+--         extended, if any (D29). One error instead if the server is no primary
 
 --#include reservation
 

@@ -7,6 +7,7 @@
 #include "../real/real.h"
 
 #include "hostile.h"
+#include "resp.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -384,7 +385,7 @@ static const struct reply replies[] = {
     {"$1\r\n1\r\n", RL_E_NO_QUORUM, RL_E_NO_QUORUM, RL_E_NO_QUORUM},
     {"$0\r\n\r\n", RL_E_NO_QUORUM, RL_E_NO_QUORUM, RL_E_NO_QUORUM},
     {"$-1\r\n", RL_BUSY, RL_E_NO_QUORUM, RL_E_NO_QUORUM},
-    {":1\r\n", RL_E_NO_QUORUM, RL_OK, RL_OK},
+    {":1\r\n", RL_E_NO_QUORUM, RL_E_NO_QUORUM, RL_OK},
     {":0\r\n", RL_E_NO_QUORUM, RL_LOST, RL_LOST},
     {":2\r\n", RL_E_NO_QUORUM, RL_LOST, RL_LOST},
     {":3\r\n", RL_E_NO_QUORUM, RL_E_NO_QUORUM, RL_E_NO_QUORUM},
@@ -548,7 +549,7 @@ static void leases_of_others(void **state)
 
 /* ---- Answers too many ---------------------------------------------------------------------------------------------------------------- */
 
-/* S3.5: the surplus ends the connection; the answer before it counts, and the release finds its way over a new one. */
+/* S3.5: the surplus ends the connection. The answer before it does not count (D29), and its release finds its way over a new one. */
 static void answer_too_many(void **state)
 {
     (void)state;
@@ -560,9 +561,8 @@ static void answer_too_many(void **state)
         memory_watch();
         alone(&t, true);
         acquire(&t);
-        check_trial(&t, RL_OK, RL_NODE_YES, 0);
-        release(&t);
-        check_trial(&t, RL_OK, RL_NODE_YES, 0);
+        check_trial(&t, RL_E_NO_QUORUM, RL_NODE_ERROR, CLEANUP);
+        ts_check(ts_hostile_wait(t.hostile, "EVALSHA", 1, SOON), "%s: no release", t.what);
         ts_equal(ts_hostile_connections(t.hostile), 2);
         end_client(&t);
         memory_check(t.what);
@@ -653,10 +653,11 @@ static void trickle_in_time(void **state)
                                    TS_TRICKLE("+OK\r\n$21\r\nid=7 addr=127.0.0.1:1\r\n-ERR\r\n+\r\n", 2),
                                    TS_EXPECT("SET"),
                                    TS_TRICKLE("+OK\r\n", 5),
+                                   TS_EXPECT(TS_SYNC),
+                                   TS_TRICKLE("$15\r\nredlatch-sync:0\r\n", 1),
                                    TS_EXPECT("EVALSHA"),
                                    TS_TRICKLE("-NOSCRIPT x\r\n", 1),
-                                   TS_EXPECT("EVAL"),
-                                   TS_TRICKLE(":1\r\n", 5),
+                                   TS_SERVE(1),
                                    TS_EXPECT("EVALSHA"),
                                    TS_TRICKLE("*2\r\n:2\r\n:12345\r\n", 1),
                                    TS_READ_TO_END,
@@ -767,7 +768,7 @@ static size_t whole_dialogue(char *bytes, size_t size, size_t *ret_greeting)
 }
 
 /* The first `cut` bytes of the dialogue, then the end of the stream or a reset. */
-static void write_cut(ts_step script[11], const char *bytes, size_t greeting, size_t cut, bool reset)
+static void write_cut(ts_step script[12], const char *bytes, size_t greeting, size_t cut, bool reset)
 {
     ts_step *at = script;
     *at++ = (ts_step)TS_SERVE_UNTIL("CLIENT SETNAME");
@@ -780,6 +781,8 @@ static void write_cut(ts_step script[11], const char *bytes, size_t greeting, si
         *at++ = (ts_step)TS_EXPECT("SET");
         *at++ = (ts_step)TS_SEND_BYTES(bytes + greeting, cut - greeting);
     }
+    if (bytes[cut] == '\0')
+        *at++ = (ts_step)TS_SERVE(1); /* the sync */
     *at++ = reset ? (ts_step)TS_RESET : (ts_step)TS_CLOSE;
     *at = (ts_step)TS_END;
 }
@@ -793,7 +796,7 @@ static void cut_at_every_byte(void **state)
     for (size_t i = 0; i <= 2 * len + 1; i++) {
         size_t cut = i / 2;
         bool reset = i % 2;
-        ts_step script[11];
+        ts_step script[12];
         char what[64];
         snprintf(what, sizeof what, "%s after %zu bytes of %zu", reset ? "RST" : "FIN", cut, len);
         write_cut(script, bytes, greeting, cut, reset);
@@ -1075,13 +1078,13 @@ static void noscript_for_ever(void **state)
         check_trial(&t, i % 2 ? RL_OK : RL_E_NO_QUORUM, i % 2 ? -1 : RL_NODE_ERROR, 0);
         if (i % 2 == 0) {
             ts_equal(ts_hostile_count(t.hostile, "EVALSHA"), 1);
-            ts_equal(ts_hostile_count(t.hostile, "EVAL"), 1);
+            ts_equal(ts_hostile_count(t.hostile, "EVAL"), 1 + ts_hostile_count(t.hostile, TS_SYNC));
         }
         release(&t);
         check_trial(&t, RL_OK, -1, 1000);
         if (i % 2 == 0) {
             check_repeated(&t, 3);
-            ts_equal(ts_hostile_count(t.hostile, "EVAL"), 3);
+            ts_equal(ts_hostile_count(t.hostile, "EVAL"), 3 + ts_hostile_count(t.hostile, TS_SYNC));
         }
         end(&t);
         check_gone("rl:job");

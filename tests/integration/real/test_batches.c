@@ -320,7 +320,7 @@ static void no_batch_goes_to_a_proxy(void **state)
         acquire(FEW);
         release(FEW);
         expect_ok(0, FEW);
-        ts_equal(scripts_run(P1), 2 * FEW);
+        ts_equal(ts_calls(P1, "evalsha"), 2 * FEW);
         rl_async_free(async);
         ts_proxy_stop(proxy);
     }

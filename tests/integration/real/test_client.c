@@ -301,8 +301,10 @@ static void the_least_rights(void **state)
     make_user(P1, "");
     ts_command(P1, "ACL LOG RESET");
     use_everything(1);
-    const char *log = ts_command(P1, "ACL LOG");
-    ts_check(log[0] == '\0', "denied: %s", log);
+    const redisReply *log = ts_reply(P1, "ACL LOG");
+    ts_equal(log->elements, 1); /* Each of the two connections has tried TIME once (D29). */
+    ts_equal(log->element[0]->element[1]->integer, 2);
+    assert_string_equal(log->element[0]->element[7]->str, "time");
     ts_equal(ts_dbsize(P1), 0);
     ts_command(P1, "ACL DELUSER least");
 }
@@ -1220,7 +1222,7 @@ static void an_empty_token_matches_nothing(void **state)
     ts_command(P1, "SET ours token PX %d", LONG);
     redisReply *said =
         ts_reply(P1, "EVAL %b 2 foreign ours %b 86400000 token 86400000", renew->argv[2], renew->len[2], "", (size_t)0);
-    ts_check(said->type == REDIS_REPLY_ARRAY && said->elements == 2, "no answer for each");
+    ts_check(said->type == REDIS_REPLY_ARRAY && said->elements == 3, "no answer for each, and the token");
     ts_check(said->element[0]->integer == 2 && said->element[1]->integer == 1, "other answers");
     ts_between(ts_pttl(P1, "foreign"), 1, LONG);
     ts_between(ts_pttl(P1, "ours"), LONG + 1, 86400000);

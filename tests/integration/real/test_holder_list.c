@@ -268,7 +268,7 @@ static bool says_yes(const redisReply *reply)
 {
     enum rli_kind kind = trial.operation->kind;
 
-    if (kind == RLI_RENEW && reply->type == REDIS_REPLY_ARRAY)
+    if (rli_kind_is(kind, RLI_EXTENDS) && reply->type == REDIS_REPLY_ARRAY)
         reply = reply->element[0];
     if (reply->type == REDIS_REPLY_INTEGER)
         return kind == RLI_GRANT ? reply->integer > 0 : reply->integer == 1;
@@ -416,8 +416,8 @@ static void a_key_that_outlives_its_latest_end_stays_readable(void **state)
     (void)state;
     ts_set_px(P1, KEY, "*shared\n30000 0 " THEIRS "/0", 90000);
     assert_string_equal(share("take", MINE "/1", "20000"), "OK");
-    assert_string_equal(share("extend", THEIRS "/0", "10"), "1");
-    assert_string_equal(share("extend", MINE "/1", "10"), "1");
+    assert_string_equal(share("extend", THEIRS "/0", "10"), "1\n" THEIRS "/0");
+    assert_string_equal(share("extend", MINE "/1", "10"), "1\n" MINE "/1");
     ts_between(ts_pttl(P1, KEY), 20001, 90000);
 }
 
@@ -450,8 +450,9 @@ static void a_holder_replaces_a_reservation_in_a_full_list(void **state)
     ts_set_px(P1, KEY, list, 90000);
     assert_string_equal(ts_command(P1, "EVAL %s 1 " KEY " restore 0 " MINE "/r 90000", script), "OK");
     assert_string_equal(ts_command(P1, "EVAL %s 1 " KEY " restore 0 " THEIRS "/r 90000", script), "(nil)");
-    assert_string_equal(share("extend", MINE "/r", "10"), "1");
-    assert_string_equal(share("extend", "00000000000000000000000000000001/r", "10"), "1");
+    assert_string_equal(share("extend", MINE "/r", "10"), "1\n" MINE "/r");
+    assert_string_equal(share("extend", "00000000000000000000000000000001/r", "10"), "1\n"
+                                                                                     "00000000000000000000000000000001/r");
 }
 
 /* HL5: the mark's count stands in for the lines, so it must stop the list at its limit. */
@@ -477,8 +478,8 @@ static void a_reader_is_renewed_without_parsing(void **state)
     assert_string_equal(share("take", MINE "/r", "30000"), "OK");
     assert_string_equal(share("take", THEIRS "/r", "60000"), "OK");
     ts_command(P1, "CONFIG RESETSTAT");
-    assert_string_equal(share("extend", MINE "/r", "50000"), "1");
-    assert_string_equal(share("renew", THEIRS "/r", "90000"), "1");
+    assert_string_equal(share("extend", MINE "/r", "50000"), "1\n" MINE "/r");
+    assert_string_equal(share("renew", THEIRS "/r", "90000"), "1\n" THEIRS "/r");
     ts_equal(ts_calls(P1, "pexpire"), 0);
     ts_between(ts_pttl(P1, KEY), 50001, 90000);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_shifted_replies.c - on real servers, a reply that belongs to another request grants nothing (D27), and what that costs. */
+/* test_shifted_replies.c - on real servers, a reply that belongs to another request grants nothing (D29), and what that costs. */
 #include "real.h"
+#include "resp.h"
 
 struct job {
     rl_client *client;
@@ -137,7 +138,7 @@ static void the_cost_of_a_cycle(void **state)
     }
 }
 
-static void a_user_without_time_still_locks(void **state)
+static void a_user_without_time_or_eval_still_locks(void **state)
 {
     (void)state;
     ts_server *server = ts_server_start(NULL);
@@ -150,10 +151,14 @@ static void a_user_without_time_still_locks(void **state)
     ts_equal(ts_proxy_requests(proxy, "TIME"), refusals);
 
     rl_report *report = new_report();
-    (void)ts_ok(server, "ACL SETUSER default -eval");
-    ts_equal(refused(client, "b", LONG, 0, report), RL_E_AUTH);
-    check_said(report, 0, RL_NODE_ERROR, "'eval'");
+    ts_proxy_answer(proxy, TS_SYNC, 1, "-BUSY Redis is busy running a script\r\n");
+    ts_equal(refused(client, "b", LONG, 0, report), RL_E_NO_QUORUM);
+    check_said(report, 0, RL_NODE_ERROR, "BUSY");
     ts_check(ts_wait_absent(server, "rl:b", SOON), "the grant that did not count was left behind");
+
+    (void)ts_ok(server, "ACL SETUSER default -eval");
+    ts_equal(rl_release(taken(client, "c", LONG)), RL_OK);
+    ts_equal(requests_of_a_cycle(proxy, client), 3);
     rl_report_free(report);
     rl_client_free(client);
     ts_proxy_stop(proxy);
@@ -166,7 +171,7 @@ int main(void)
         REAL_TEST(client_unblock_grants_no_held_lock),
         REAL_TEST(a_proof_for_another_token_grants_nothing),
         REAL_TEST(the_cost_of_a_cycle),
-        REAL_TEST(a_user_without_time_still_locks),
+        REAL_TEST(a_user_without_time_or_eval_still_locks),
     };
 
     return REAL_RUN("shifted_replies", tests);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_sync.c - no grant or extension counts on a reply that belongs to another request (D27). */
+/* test_sync.c - no grant or extension counts on a reply that belongs to another request (D29). */
 #include "../servers.h"
 
 enum { TTL = 10000 };
