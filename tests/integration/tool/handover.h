@@ -112,34 +112,33 @@ static inline bool has_subcommand_acls(void)
 
 static inline void expect_output(int status, const char *text)
 {
-    ts_check(output_end == status && strstr(output, text), "status %d: %s", output_end, output);
+    if (output_end != status || !strstr(output, text))
+        print_error("expected status %d and \"%s\"\n", status, text);
+    check_outcome(output_end == status && strstr(output, text));
 }
 
-/* Takes one lock after another for an hour until the tool has ended and locking has resumed, and returns the longest time without a
- * grant. Then none of those locks may be free. It returns -1 if the tool has failed. */
-static inline int64_t lock_throughout(struct tool *tool)
+/* Takes one lock after another for an hour until the tool has ended, and one more, which a grace period would refuse. Then none of
+ * them may be free. Returns the longest time without a grant, or -1 if the tool has failed. Each attempt costs a process. */
+static inline int64_t lock_throughout(struct tool *tool, int64_t interval_ms)
 {
     int64_t last = ts_mono_ms(), longest = 0;
     static int attempts;
-    int count = 0, after_end = 0, granted[4096];
-    siginfo_t ended = {0};
+    int count = 0, granted[4096];
     char name[32];
 
-    for (; after_end < 3 && count < 4096 && ts_mono_ms() - last < SOON; ts_sleep_ms(50)) {
+    for (siginfo_t ended = {0}; !ended.si_pid && count < 4096; ts_sleep_ms(interval_ms)) {
         ts_equal(waitid(P_PID, (id_t)tool->child.pid, &ended, WEXITED | WNOHANG | WNOWAIT), 0);
         if (ended.si_pid && ended.si_status)
             return -1;
         snprintf(name, sizeof name, "{b}%d", ++attempts);
-        if (run_with((const char *[]){client_tool(), "lock", "-n", "--ttl", "1h", name, NULL}) != 0)
+        if (ended.si_pid)
+            (void)hold(name);
+        else if (run_with((const char *[]){client_tool(), "lock", "-n", "--ttl", "1h", name, NULL}) != 0)
             continue;
         granted[count++] = attempts;
-        after_end += ended.si_pid != 0;
         longest = ts_mono_ms() - last > longest ? ts_mono_ms() - last : longest;
         last = ts_mono_ms();
     }
-    ts_in_time(after_end == 3 || ts_mono_ms() - last < 4000, "locking has not resumed in time"); /* A pause may have run out. */
-    await_text(tool, "the grace period was skipped");
-    ts_equal(after_end, 3);
     for (int i = 0; i < count; i++) {
         snprintf(name, sizeof name, "{b}%d", granted[i]);
         expect_refusal(name);

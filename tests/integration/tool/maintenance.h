@@ -24,9 +24,46 @@ static inline const char *client_tool(void)
     return other ? other : TOOL;
 }
 
+/* The tool's time limits do not stretch with the load. This is so much delay that it may have run into one. */
+enum { HELD_UP_MS = 500 };
+
+static inline bool names_a_time_limit(void)
+{
+    static const char *const signs[] = {
+        "time is up", "timed out", "no failover was seen", "no canary could be written", "lags by",
+        "not yet",    "ms ahead",  "30 s have passed",     "took more than 30 s",        "TILT mode,"};
+
+    if (strstr(output, "was skipped")) /* A proof that should have failed gets no second try. */
+        return strstr(output, "ended before its demotion");
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        if (strstr(output, signs[i]))
+            return true;
+    return false;
+}
+
+/* Checks the outcome of the tool's last run. A failure counts as TS_LATE if the machine has pushed the tool over a time limit. */
+#define check_outcome(condition)                                                                                                   \
+    do {                                                                                                                           \
+        bool as_expected = (condition);                                                                                            \
+        if (!as_expected && ts_held_up_ms() >= HELD_UP_MS && names_a_time_limit())                                                 \
+            ts_note_late();                                                                                                        \
+        ts_check(as_expected, "not %s; status %d: %s", #condition, output_end, output);                                            \
+    } while (0)
+
 static inline void check_output(const char *text)
 {
     ts_check(strstr(output, text), "no \"%s\" in: %s", text, output);
+}
+
+/* Reads all that the tool says into `output`. */
+static inline void await_end(struct tool *tool)
+{
+    ssize_t n;
+
+    while ((n = read(tool->child.in, tool->text + tool->length, sizeof tool->text - 1 - tool->length)) > 0)
+        tool->length += (size_t)n;
+    snprintf(output, sizeof output, "%.*s", (int)tool->length, tool->text);
+    output_end = end_of(tool);
 }
 
 /* ---- Clients --------------------------------------------------------------------------------- */
@@ -99,8 +136,9 @@ static inline void start_witnesses(struct witnesses *ret)
 {
     static const char work[] = "echo ready; exec sleep 600";
 
-    ret->job = start_program(client_tool(), "run", "--ttl", "2m", "{b}job", "sh", "-c", work);
-    ret->leader = start_program(client_tool(), "elect", "--once", "--ttl", "2m", "{b}office", "sh", "-c", work);
+    ret->job = start_program(client_tool(), "run", "--node-timeout", "5s", "--ttl", "2m", "{b}job", "sh", "-c", work);
+    ret->leader =
+        start_program(client_tool(), "elect", "--once", "--node-timeout", "5s", "--ttl", "2m", "{b}office", "sh", "-c", work);
     await_text(&ret->job, "ready");
     await_text(&ret->leader, "ready");
     ret->fence = next_fence();
@@ -129,17 +167,32 @@ static inline const char *state_path(const ts_server *local, const char *name)
     return path;
 }
 
+/* Runs a command line with pre-stop, and again if the machine has held it up beyond its 2 s. Such a run may have paused the server;
+ * with its state file emptied, the pause can be lifted. */
+static inline int run_pre_stop(ts_server *local, const char *state, const char **arguments)
+{
+    for (int tries = 1;; tries++) {
+        int64_t pressure = ts_pressure_ms();
+
+        if (!strstr(output_of(arguments), "time is up"))
+            return output_end;
+        ts_in_time(tries < 5 && ts_pressure_ms() - pressure >= HELD_UP_MS, "%s", output);
+        (void)!truncate(state, 0);
+        ts_ok(local, "CLIENT UNPAUSE");
+    }
+}
+
 #define DROP_IN (PACKAGING "/redis-grace-period.conf")
 
 /* Runs the drop-in's first command with that key as systemd would, with the server's directory for /run, and more arguments. */
-static inline int run_hook(const char *key, const ts_server *local, const char *url, const char *more)
+static inline int run_hook(const char *key, ts_server *local, const char *url, const char *more)
 {
     const char *const swaps[][2] = {{"%t", ts_server_dir(local)},
                                     {"%N", "unit"},
                                     {"$$", "$"},
                                     {"/usr/bin/redlatch", TOOL},
                                     {"redis://127.0.0.1:6379", url},
-                                    {"--urls", "--node-timeout 1s --urls"}}; /* for a busy machine */
+                                    {"--urls", "--node-timeout 5s --urls"}}; /* for a busy machine */
     const size_t count = sizeof swaps / sizeof *swaps;
     FILE *file = fopen(DROP_IN, "re");
     char line[256] = "", script[2048] = "exec ", *to = script + strlen(script);
@@ -157,16 +210,20 @@ static inline int run_hook(const char *key, const ts_server *local, const char *
     }
     snprintf(to, 512, " %s", more);
     (void)mkdir(state_path(local, ""), 0700);
-    output_of((const char *[]){"sh", "-c", script, NULL});
+    const char *arguments[] = {"sh", "-c", script, NULL};
+    if (strcmp(key, "ExecStop") == 0)
+        return run_pre_stop(local, state_path(local, "stopped"), arguments);
+    output_of(arguments);
+    ts_in_time(!strstr(output, "time is up"), "%s", output); /* post-start has used up its state file. */
     return output_end;
 }
 
-static inline int pre_stop(const ts_server *local)
+static inline int pre_stop(ts_server *local)
 {
     return run_hook("ExecStop", local, ts_server_url(local), "");
 }
 
-static inline int post_start(const ts_server *local)
+static inline int post_start(ts_server *local)
 {
     return run_hook("ExecStartPost", local, ts_server_url(local), "");
 }

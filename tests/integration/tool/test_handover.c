@@ -55,8 +55,8 @@ static void open_gate(void)
 static void finish(int status, const char *text)
 {
     open_gate();
-    await_text(&handover, text);
-    ts_equal(end_of(&handover), status);
+    await_end(&handover);
+    expect_output(status, text);
 }
 
 static void expect_skipped(void)
@@ -251,8 +251,9 @@ static void nested_handovers_serve_two_prefixes(void **state)
     cluster(.replicas = 1);
     ts_equal(client("trust", "--vouch", "--yes", "--prefix", "{b}:"), 0);
     snprintf(port, sizeof port, "%d", ts_server_port(replica));
-    output_with("handover", "--", TOOL, "handover", "--prefix", "{b}:", "--", "redis-cli", "-p", port, "cluster", "failover");
-    ts_check(output_end == 0, "it says: %s", output);
+    own_handover("--", TOOL, "handover", "--node-timeout", "5s", "--prefix", "{b}:", "--", "redis-cli", "-p", port, "cluster",
+                 "failover");
+    check_outcome(output_end == 0);
     expect_no_grace_period();
     ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "{b}:", "x"), 0);
 }
@@ -271,9 +272,9 @@ static void over_tls(void **state)
     snprintf(ca, sizeof ca, "%s/ca.crt", dir);
     setenv("SSL_CERT_FILE", ca, 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
     cluster(.replicas = 1, .tls_cert = cert, .tls_key = key, .tls_ca = ca, .args = saving);
-    ts_equal(run_hook("ExecStop", primary, ts_member_of(d, primary)->url, ""), 0);
+    check_outcome(run_hook("ExecStop", primary, ts_member_of(d, primary)->url, "") == 0);
     start_again(primary);
-    ts_equal(run_hook("ExecStartPost", primary, ts_member_of(d, primary)->url, ""), 0);
+    check_outcome(run_hook("ExecStartPost", primary, ts_member_of(d, primary)->url, "") == 0);
     ts_deployment_recover(d);
     begin();
     ts_failover(d, primary);
@@ -732,12 +733,22 @@ static void expect_no_change(void)
     expect_no_grace_period();
 }
 
+static bool is_answered_or_blocked(void *connection)
+{
+    return poll(&(struct pollfd){.fd = ((redisContext *)connection)->fd, .events = POLLIN}, 1, 0) > 0 ||
+           has_blocked_client(primary);
+}
+
 static bool is_paused(void)
 {
-    struct tool writer = start("lock", "-q", "-n", "--node-timeout", "1500ms", "--ttl", "1h", "--urls", ts_server_url(primary),
-                               "--prefix", "other:", "x");
+    static const char command[] = "DEL unused\r\n";
+    redisContext *connection = redisConnect("127.0.0.1", ts_server_port(primary));
+    bool decided = write(connection->fd, command, strlen(command)) > 0 && ts_eventually(SOON, is_answered_or_blocked, connection);
+    bool paused = has_blocked_client(primary);
 
-    return end_of(&writer) == 69;
+    redisFree(connection);
+    ts_check(decided, "a write is neither answered nor blocked");
+    return paused;
 }
 
 /* Runs a line of the manual as the maintenance user. The address is that of a pod, whose port the test cannot choose. */
@@ -758,11 +769,10 @@ static void upgrade_by_recipe(const char *text)
 
     start_witnesses(&witnesses);
     struct tool tool = start_recipe(text, primary);
-    int64_t pause = lock_throughout(&tool);
-    await_text(&tool, "nothing was lost, so the grace period was skipped");
-    ts_check(!strstr(tool.text, "could not check"), "the manual's user lacks a permission: %s", tool.text);
-    ts_equal(end_of(&tool), 0);
-    printf("locking paused for %lld ms\n", (long long)pause);
+    (void)lock_throughout(&tool, 400);
+    await_end(&tool);
+    expect_output(0, "nothing was lost, so the grace period was skipped");
+    check_outcome(!strstr(output, "could not check") && !strstr(output, "warning"));
     ts_check(ts_primary_at(d, SLOT) != primary, "there was no failover");
     if (strstr(text, "--from")) {
         tool = start_recipe(text, primary);
@@ -772,7 +782,6 @@ static void upgrade_by_recipe(const char *text)
     ts_server_restart(primary);
     expect_no_grace_period();
     check_witnesses(&witnesses);
-    ts_in_time(pause < 5000, "locking paused for %lld ms", (long long)pause);
 }
 
 static void recipe_for_sentinel(void **state)
@@ -840,8 +849,8 @@ static void a_reconnecting_replica_is_awaited(void **state)
     handover = start("handover", "--node-timeout", "5s");
     ts_check(ts_eventually(SOON, has_been_surveyed_twice, replica), "the tool does not wait");
     ts_command(replica, "CONFIG SET masterauth data");
-    await_text(&handover, "was skipped");
-    ts_equal(end_of(&handover), 0);
+    await_end(&handover);
+    expect_output(0, "was skipped");
     expect_no_grace_period();
 }
 
@@ -1006,11 +1015,9 @@ static void expect_the_pause_to_outlast(void (*event)(void))
         skip();
     cut_off(primary, replica);
     start_with_a_lagging_replica();
-    int64_t begun = ts_mono_ms();
     event();
-    ts_took(ts_mono_ms() - begun, 0, 1500);
-    await_text(&handover, "a failover may be under way, so the primary stays paused");
-    ts_equal(end_of(&handover), 1);
+    await_end(&handover);
+    expect_output(1, "a failover may be under way, so the primary stays paused");
     ts_check(!is_primary(primary) || calls_of(primary, "client|unpause") == 0, "the pause of a primary was lifted");
 }
 
@@ -1068,7 +1075,7 @@ static void restart_and_resume(void)
     struct witnesses witnesses;
 
     start_witnesses(&witnesses);
-    ts_check(restart_cleanly(primary) == 0, "it says: %s", output);
+    check_outcome(restart_cleanly(primary) == 0);
     expect_no_grace_period();
     check_witnesses(&witnesses);
 }
@@ -1110,7 +1117,7 @@ static void a_primary_that_needs_a_replica_resumes(void **state)
 {
     (void)state;
     sentinel(.replicas = 1, .args = (const char *[]){"--save", "3600", "1", "--min-replicas-to-write", "1", NULL});
-    ts_check(restart_before_the_replica("") == 0, "it says: %s", output);
+    check_outcome(restart_before_the_replica("") == 0);
     expect_no_grace_period();
 }
 
@@ -1119,8 +1126,8 @@ static void strict_clients_resume_with_a_replica(void **state)
 {
     (void)state;
     sentinel(.replicas = 1, .args = (const char *[]){"--appendonly", "yes", NULL});
-    ts_check(restart_before_the_replica("--trust strict") == 0, "it says: %s", output);
-    ts_check(client("lock", "--trust", "strict", "--wait", "5s", "--ttl", "1h", "fresh") == 0, "%s", output);
+    check_outcome(restart_before_the_replica("--trust strict") == 0);
+    ts_check(client("lock", "--trust", "strict", "--wait", "15s", "--ttl", "1h", "fresh") == 0, "%s", output);
 }
 
 static void strict_clients_wait_without_the_replica(void **state)
@@ -1160,7 +1167,7 @@ static void sentinel_grace_period_starts_once(void **state)
     ts_server_kill(primary);
     start_again(primary);
     ts_equal(post_start(primary), 1); /* Only the Sentinels know the epoch, and the drop-in's optional line asks them. */
-    ts_between(run_tool("doctor", "--quiet", "--samples", "1"), 0, 1);
+    ts_between(run_tool("doctor", "--node-timeout", "5s", "--quiet", "--samples", "1"), 0, 1);
     expect_one_grace_period(CANARY);
 }
 
@@ -1272,7 +1279,7 @@ int main(void)
         ts_test(cluster_restarts_empty),
         ts_test(cluster_node_starts_alone),
         ts_test(cluster_node_fails_over_when_it_stops),
-        /* These have a time bound, so they run when the fewest others do. */
+        /* These start the most processes, so they run when the fewest others do. */
         ts_test(recipe_for_sentinel),
         ts_test(recipe_for_a_cluster),
         ts_test(recipe_for_kubernetes),

@@ -16,24 +16,13 @@ static void begin_writing(void)
     first_write = await_application(primary);
 }
 
-/* Reads all that the tool says into `output`. */
-static void await_end(struct tool *tool)
-{
-    ssize_t n;
-
-    while ((n = read(tool->child.in, tool->text + tool->length, sizeof tool->text - 1 - tool->length)) > 0)
-        tool->length += (size_t)n;
-    snprintf(output, sizeof output, "%.*s", (int)tool->length, tool->text);
-    output_end = end_of(tool);
-}
-
 /* The successor becomes `primary`. */
 static void expect_nothing_lost(int status)
 {
     ts_server *old = primary;
 
     expect_output(status, "nothing was lost");
-    ts_check(!strstr(output, "warning"), "%s", output);
+    check_outcome(!strstr(output, "warning"));
     primary = ts_await_new_primary(d, old, SLOT);
     ts_equal(lost_writes(primary, first_write), 0);
     ts_check(!is_primary(old), "the old primary is still one");
@@ -92,7 +81,7 @@ static void the_old_primary_is_demoted_after_the_reading(void **state)
     }
     ts_check(ts_mono_ms() - unnamed_at >= 1000, "the demotion has come before the reading");
     await_end(&tool);
-    check_output("may restart as a primary"); /* These servers have no configuration file. */
+    expect_output(0, "may restart as a primary"); /* These servers have no configuration file. */
     expect_nothing_lost(0);
     ts_equal(calls_of(old, "config|rewrite"), 1);
     ts_equal(calls_of(old, "client|kill") >= 2, true);
@@ -124,7 +113,7 @@ static void the_demotion_comes_before_the_pause_ends(void **state)
     ts_ok(replica, "CONFIG SET maxmemory 1");
     own_handover("--");
     expect_output(1, "no canary could be written");
-    ts_check(!is_primary(primary), "there was no demotion: %s", output);
+    check_outcome(!is_primary(primary));
     ts_in_time(!strstr(output, "warning"), "%s", output);
 }
 
@@ -180,7 +169,7 @@ static void a_late_demotion_is_reported(void **state)
     ts_ok(primary, "DEL unused"); /* This returns when the pause is over. */
     kill(tool.child.pid, SIGCONT);
     await_end(&tool);
-    check_output("ended before its demotion");
+    check_outcome(strstr(output, "ended before its demotion"));
     ts_check(!strstr(output, "nothing was lost") && !is_primary(primary), "%s", output);
 }
 
@@ -563,7 +552,7 @@ static void ten_in_a_row(void)
     begin_writing();
     for (int done = 0; done < 10;) {
         struct tool tool = start("handover", "--from", address_of(primary));
-        int64_t pause = lock_throughout(&tool);
+        int64_t pause = lock_throughout(&tool, 50);
 
         await_end(&tool);
         if (output_end == 69) {

@@ -4,6 +4,9 @@
 
 #define SAVING "--save", "3600", "1"
 #define used_server(...) used_server_with((const char *[]){__VA_ARGS__, NULL})
+#define pre_stop_with(own, path, ...)                                                                                              \
+    run_pre_stop(own, path, (const char *[]){TOOL, "pre-stop", "--node-timeout", "5s", "--state", path, __VA_ARGS__})
+#define post_start_with(...) run_tool("post-start", "--node-timeout", "5s", "--state", __VA_ARGS__)
 
 static ts_server *used_server_with(const char *const *args)
 {
@@ -150,7 +153,8 @@ static void writes_wait_after_the_marker(void **state)
 
     ts_equal(pre_stop(own), 0);
     ts_check(run_tool("lock", "-n", "--node-timeout", "300ms", "--ttl", "1h", "late") != 0, "a lock was granted");
-    ts_between(pre_stop(own), 1, 69); /* A server that is already paused costs the tool its time limit at most. */
+    /* A server that is already paused costs the tool its time limit at most. */
+    ts_between(run_tool("pre-stop", "--state", state_path(own, "stopped")), 1, 69);
     start_again(own);
     expect_no_proof(own, "no clean stop");
 }
@@ -439,7 +443,7 @@ static void a_failure_after_the_pause_names_it(void **state)
     snprintf(path, sizeof path, "%s/state", ts_server_dir(own));
     ts_ok(own, "CLIENT PAUSE 30000 WRITE");
     struct tool tool = start("pre-stop", "--state", path, "--node-timeout", "1m");
-    ts_check(ts_eventually(SOON, has_blocked_client, own), "the tool does not write");
+    ts_in_time(ts_eventually(SOON, has_blocked_client, own), "the tool has not written within its 2 s");
     ts_ok(own, "ACL SETUSER default -info");
     ts_ok(own, "CLIENT UNPAUSE");
     await_text(&tool, "may be paused for up to 30 s");
@@ -453,7 +457,7 @@ static void post_start_names_the_pause_of_a_server_that_still_runs(void **state)
 
     ts_equal(pre_stop(own), 0);
     ts_equal(run_hook("ExecStartPre", own, "", ""), 0);
-    ts_equal(post_start(own), 69);
+    ts_equal(run_hook("ExecStartPost", own, ts_server_url(own), "--node-timeout 1s"), 69);
     check_output("may be paused for up to 30 s");
 }
 
@@ -470,14 +474,13 @@ static void a_denied_command_is_no_proof(void **state)
         snprintf(more, sizeof more, "%s/state", ts_server_dir(own));
         ts_command(own, "ACL SETUSER tool +@all %s", denied[i]);
         setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe)
-        output_with("pre-stop", "--state", more);
-        ts_equal(output_end, i < 6 ? 77 : 0);
+        ts_equal(pre_stop_with(own, more, NULL), i < 6 ? 77 : 0);
         ts_check(!strstr(output, "secret"), "it says: %s", output);
         if (output_end)
             expect_no_pause(own);
         ts_server_restart(own);
         ts_command(own, "ACL SETUSER tool +@all %s", denied[i]);
-        ts_check(run_tool("post-start", "--state", more) != 0, "%s has gone unnoticed", denied[i]);
+        ts_check(post_start_with(more) != 0, "%s has gone unnoticed", denied[i]);
         setenv("REDLATCH_URLS", ts_server_url(own), 1); // NOLINT(concurrency-mt-unsafe)
         expect_refusal("never-used");
     }
@@ -493,17 +496,17 @@ static void a_unix_socket_with_a_password(void **state)
     snprintf(url, sizeof url, "unix://:secret@%s", ts_server_path(own));
     snprintf(path, sizeof path, "%s/state", ts_server_dir(own));
     use_servers(url);
-    ts_equal(run_tool("pre-stop", "--state", path), 0);
+    ts_equal(pre_stop_with(own, path, NULL), 0);
     ts_server_restart(own);
-    ts_equal(run_tool("post-start", "--state", path), 0);
+    ts_equal(post_start_with(path), 0);
     expect_no_grace_period();
     snprintf(url, sizeof url, "unix://:wrong@%s", ts_server_path(own));
     setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe)
-    ts_equal(run_tool("pre-stop", "--state", path), 77);
-    ts_equal(run_tool("post-start", "--state", path), 77);
+    ts_equal(pre_stop_with(own, path, NULL), 77);
+    ts_equal(post_start_with(path), 77);
     snprintf(url, sizeof url, "unix://%s", ts_server_path(own));
-    ts_equal(run_tool("pre-stop", "--state", path, "--urls", url), 77);
-    ts_equal(run_tool("post-start", "--state", path, "--urls", url), 77);
+    ts_equal(pre_stop_with(own, path, "--urls", url, NULL), 77);
+    ts_equal(post_start_with(path, "--urls", url), 77);
 }
 
 static void mistakes_do_no_harm(void **state)
@@ -515,7 +518,7 @@ static void mistakes_do_no_harm(void **state)
     ts_save(own);
     snprintf(path, sizeof path, "%s/dump.rdb", ts_server_dir(own));
     ts_equal(run_tool("pre-stop", "--state", path), 78);
-    ts_equal(run_tool("post-start", "--state", path), 0);
+    ts_equal(post_start_with(path), 0);
     copy_file(own, "dump.rdb", "still-there");
     ts_equal(run_tool("pre-stop", "--state", "/nonexistent/state"), 71);
     ts_equal(run_tool("pre-stop"), 64);

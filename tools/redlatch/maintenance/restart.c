@@ -112,6 +112,7 @@ int pre_stop_command(struct options *options)
         defer_signals(false);
     }
     close(fd);
+    alarm(0); /* A slow exit changes nothing about the result. */
     return code;
 }
 
@@ -173,5 +174,6 @@ int post_start_command(struct options *options)
     if (m.needs_poll)
         check_cluster(&m);
     servers_close(client);
+    alarm(0);
     return code;
 }
