@@ -149,16 +149,20 @@ bool rli_member_open(struct rli_server *server, struct rli_maintenance *m, const
     return rli_give_reason(m, "a server's address is not known");
 }
 
+void rli_member_read(struct rli_member *member, struct rli_maintenance *m)
+{
+    struct rli_server server;
+
+    member->info = (struct rli_server_info){0};
+    if (rli_member_open(&server, m, &member->address))
+        (void)rli_server_info(&server, &member->info);
+    rli_server_close(&server);
+}
+
 void rli_group_read(struct rli_group *group, struct rli_maintenance *m)
 {
-    for (struct rli_member *member = group->members; member < group->members + group->count; member++) {
-        struct rli_server server;
-
-        member->info = (struct rli_server_info){0};
-        if (rli_member_open(&server, m, &member->address))
-            (void)rli_server_info(&server, &member->info);
-        rli_server_close(&server);
-    }
+    for (uint32_t i = 0; i < group->count; i++)
+        rli_member_read(&group->members[i], m);
 }
 
 /* A session reads only while a reply is owed. A server ignores an empty command, so the next message takes its reply's place. A

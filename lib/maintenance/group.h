@@ -13,7 +13,8 @@ bool rli_group_add_shard(struct rli_group *group, struct rli_server *server, con
 
 /* Opens a connection to a member. */
 bool rli_member_open(struct rli_server *server, struct rli_maintenance *m, const struct rli_primary *address);
-/* Fills `info` of every member. */
+/* These fill `info` of one member, or of all. */
+void rli_member_read(struct rli_member *member, struct rli_maintenance *m);
 void rli_group_read(struct rli_group *group, struct rli_maintenance *m);
 bool rli_exchange(struct rli_maintenance *m, struct rli_exchange *exchange);
 

@@ -279,7 +279,12 @@ static bool has_every_write(struct shard *shard, struct rli_server *server, cons
     group->new_epoch = epoch_of(m, successor);
     if (m->voter->url->kind == RLI_URL_CLUSTER && !rli_group_add_shard(group, server, successor))
         return false;
-    rli_group_read(group, m);
+    for (uint32_t i = 0; i < group->count; i++) {
+        /* Both primaries have been read by then, and a silent member costs a node timeout. */
+        if (i && !shard->sealed && (!*group->members[i].run_id || (m->cannot_wait && m->cannot_wait(m, successor))))
+            demote(m, shard);
+        rli_member_read(&group->members[i], m);
+    }
     const char *doubt = rli_failover_doubt(group, info, &member);
     if (!doubt)
         return offsets_are_reliable(m, group);
@@ -372,10 +377,16 @@ static int finish_shard(struct rli_maintenance *m, struct shard *shard, struct r
     shard->done = true;
     rli_name_address(&successor, name);
     bool skipped = restore_shard(m, shard, &successor) || (!*shard->failure && another_run_restores(m, shard, &successor));
-    demote(m, shard);
+    for (demote(m, shard); m->must_retry && m->must_retry(m); demote(m, shard))
+        rli_drive_until(m, rli_add(rli_now(), 4 * poll_interval));
     if (!skipped) {
         rli_say(m, "%s is the new primary, and the grace period was not skipped: %s", name, m->why);
         return RL_BUSY;
+    }
+    if (shard->sealed && m->voter->url->kind == RLI_URL_CLUSTER && shard->group.members[0].info.primary) {
+        rli_say(m,
+                "warning: the old primary learned of the failover late; any writes that it took after its block of 5 s are lost");
+        shard->sealed = false; /* M6's reading does not cover them. */
     }
     rli_say(m, "%s is the new primary; %s was lost, so the grace period was skipped%s", name, shard->sealed ? "nothing" : "no lock",
             rli_earlier_grace_note(&shard->saved.canary));

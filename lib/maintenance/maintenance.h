@@ -62,9 +62,11 @@ struct rli_maintenance {
     int (*fail_over)(struct rli_maintenance *m); /* It returns 0 if it has started a failover, and -1 if it has not tried. */
     const struct rli_primary *only;              /* `review` may limit the handover to this primary. */
 
-    /* `fail_over` may set these two. `demote` gets the primary that a new poll names: after M6's reading, and before it whenever
-     * `cannot_wait` says so. It returns whether the old primary has acknowledged nothing since the failover began, and never will. */
+    /* `fail_over` may set these three. `demote` gets the primary that a new poll names: after M6's reading of the old primary, before
+     * it whenever `cannot_wait` says so, and again while `must_retry` does. It returns whether the old primary has acknowledged nothing
+     * since the failover began, and never will. */
     bool (*cannot_wait)(struct rli_maintenance *m, const struct rli_primary *successor);
+    bool (*must_retry)(struct rli_maintenance *m);
     bool (*demote)(struct rli_maintenance *m, struct rli_primary successor);
 
     /* The callbacks may use these. `survey` writes nothing; it reports obstacles, and fails if it finds no group. */

@@ -117,6 +117,44 @@ static void the_demotion_comes_before_the_pause_ends(void **state)
     ts_in_time(!strstr(output, "warning"), "%s", output);
 }
 
+static bool has_denied_replicaof(void *member)
+{
+    return strstr(ts_ok(member, "ACL LOG"), "replicaof");
+}
+
+static void a_failed_demotion_is_repeated(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1);
+    begin_writing();
+    struct tool tool = start_handover("--");
+    ts_check(ts_eventually(SOON, was_paused, primary), "there is no pause");
+    ts_ok(primary, "ACL SETUSER default -replicaof");
+    ts_in_time(ts_eventually(SOON, has_denied_replicaof, primary), "the permission was taken too late");
+    ts_ok(primary, "ACL SETUSER default +replicaof");
+    await_end(&tool);
+    expect_nothing_lost(0);
+}
+
+static bool has_a_replica_down(void *source)
+{
+    return strstr(ts_ok(source, "SENTINEL REPLICAS " TS_SERVICE), "s_down");
+}
+
+/* Its node timeout is longer than the pause. */
+static void the_demotion_does_not_wait_for_a_silent_replica(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 2, .detection_ms = 5000);
+    ts_server_pause(third);
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_check(ts_eventually(SOON, has_a_replica_down, ts_sentinel_at(d, i)), "Sentinel %d has not noticed it", i);
+    own_handover("--");
+    expect_output(0, "nothing was lost");
+}
+
 static void a_signal_waits_for_the_demotion(void **state)
 {
     (void)state;
@@ -286,6 +324,40 @@ static void check_foresees_a_lagging_replica(void **state)
     ts_check(!was_paused(primary), "there was a pause");
 }
 
+static void check_foresees_a_primary_that_takes_no_writes(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    ts_ok(primary, "CONFIG SET min-replicas-to-write 2");
+    own_handover("--check");
+    expect_output(69, "NOREPLICAS");
+    ts_ok(primary, "CONFIG SET min-replicas-to-write 0");
+    ts_ok(primary, "CONFIG SET maxmemory 1");
+    own_handover("--check");
+    expect_output(69, "OOM");
+}
+
+static bool has_a_new_subscriber(void *member)
+{
+    return calls_of(member, "subscribe") > 0;
+}
+
+/* The primary stops after the survey, so no probe of it is answered. */
+static void a_timeout_is_no_missing_permission(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1);
+    ts_ok(primary, "ACL SETUSER default -publish"); /* The tool waits in vain for a hello, just before the probes. */
+    ts_ok(primary, "CONFIG RESETSTAT");
+    struct tool tool = start("handover", "--check", "--node-timeout", "2s");
+    ts_check(ts_eventually(SOON, has_a_new_subscriber, primary), "the tool does not listen");
+    ts_server_pause(primary);
+    await_end(&tool);
+    ts_in_time(output_end == 69, "the primary was stopped too late: %s", output);
+    ts_check(!strstr(output, "cannot demote"), "%s", output);
+}
+
 static struct tool start_waiting_run(const char *gate)
 {
     struct tool tool = start_handover("--", "sh", "-c", "echo started; until [ -e \"$0\" ]; do sleep 0.05; done", gate);
@@ -387,6 +459,23 @@ static void coordinated_needs_a_replica_that_keeps_up(void **state)
     ts_equal(lost_writes(primary, first_write), 0);
 }
 
+static bool misses_a_peer(void *source)
+{
+    return !is_connected_to_its_peers(source);
+}
+
+static void coordinated_needs_the_sentinels_quorum(void **state)
+{
+    (void)state;
+    deploy_coordinating(false);
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_ok(ts_sentinel_at(d, i), "SENTINEL SET " TS_SERVICE " quorum 3");
+    ts_server_kill(ts_sentinel_at(d, 2));
+    ts_check(ts_eventually(SOON, misses_a_peer, ts_sentinel_at(d, 0)), "the Sentinel has not noticed it");
+    hand_over();
+    ts_equal(calls_of(replica, "failover"), 0);
+}
+
 /* The tool may not look, and the Sentinel's transaction is refused. */
 static void a_coordinated_failover_that_hangs_is_reported(void **state)
 {
@@ -396,6 +485,7 @@ static void a_coordinated_failover_that_hangs_is_reported(void **state)
     ts_ok(primary, "ACL SETUSER default -failover");
     own_handover("--");
     expect_output(1, "in its failover, for up to 4 s");
+    check_output("not be replaced for up to 8 s");
 }
 
 /* ---- A cluster ------------------------------------------------------------------------------- */
@@ -527,6 +617,36 @@ static void a_lagging_replica_is_not_asked(void **state)
     expect_output(69, "lags by");
 }
 
+static bool has_run_a_script(void *member)
+{
+    return calls_of(member, "eval") > 0;
+}
+
+/* Holds the tool at the primary's probes, at the replica's, and then at the marker. */
+static void a_refused_election_leaves_no_keys(void **state)
+{
+    (void)state;
+    need_a_pause(); /* Valkey 9 gets no such keys. */
+    cluster(.replicas = 1);
+    ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
+    struct tool tool = start("handover", "--node-timeout", "15s", "--from", address_of(primary));
+    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not probe");
+    ts_server_pause(replica);
+    ts_ok(primary, "CONFIG RESETSTAT");
+    ts_ok(primary, "CLIENT UNPAUSE");
+    ts_check(ts_eventually(SOON, has_run_a_script, primary), "the tool does not probe");
+    ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
+    ts_server_resume(replica);
+    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not write");
+    ts_ok(replica, "ACL SETUSER default -cluster|failover");
+    ts_ok(primary, "CLIENT UNPAUSE");
+    await_end(&tool);
+    expect_output(77, "nothing was changed");
+    ts_ok(replica, "ACL SETUSER default +cluster|failover");
+    own_handover("--check");
+    expect_output(0, "would work");
+}
+
 static void cluster_nodes_may_be_long(void **state)
 {
     (void)state;
@@ -594,6 +714,8 @@ int main(int argc, char **argv)
         ts_test(a_successor_that_needs_a_replica_gets_one),
         ts_test(the_demotion_does_not_wait_for_a_clock),
         ts_test(the_demotion_comes_before_the_pause_ends),
+        ts_test(a_failed_demotion_is_repeated),
+        ts_test(the_demotion_does_not_wait_for_a_silent_replica),
         ts_test(a_signal_waits_for_the_demotion),
         ts_test(without_the_permissions_the_pause_runs_out),
         ts_test(a_late_demotion_is_reported),
@@ -604,17 +726,21 @@ int main(int argc, char **argv)
         ts_test(the_sentinels_must_have_seen_the_last_demotion),
         ts_test(another_election_is_foreseen),
         ts_test(check_foresees_a_lagging_replica),
+        ts_test(check_foresees_a_primary_that_takes_no_writes),
+        ts_test(a_timeout_is_no_missing_permission),
         ts_test(two_runs_at_once_both_tell_the_truth),
         ts_test(coordinated_is_the_first_choice),
         ts_test(coordinated_needs_one_spelling),
         ts_test(coordinated_needs_the_sentinels_permissions),
         ts_test(coordinated_needs_a_replica_that_keeps_up),
+        ts_test(coordinated_needs_the_sentinels_quorum),
         ts_test(a_coordinated_failover_that_hangs_is_reported),
         ts_test(a_second_handover_waits_for_the_voters),
         ts_test(a_replica_is_not_asked_for_two_elections_in_a_row),
         ts_test(a_primary_is_not_replaced_twice_in_a_row),
         ts_test(a_second_handover_waits_for_the_other_replica),
         ts_test(a_lagging_replica_is_not_asked),
+        ts_test(a_refused_election_leaves_no_keys),
         ts_test(cluster_nodes_may_be_long),
     };
 

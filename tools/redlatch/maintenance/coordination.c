@@ -59,6 +59,25 @@ static bool sentinel_is_permitted(struct shard *shard, const struct rli_primary 
     return true;
 }
 
+/* The leader needs the votes of the quorum, and of a majority of all that it knows. This fails only if they are known to be missing. */
+static bool election_can_be_won(struct shard *shard)
+{
+    const char *service = shard->m.url->service;
+    int64_t quorum =
+        ask(shard, RLI_TO_SENTINEL, &shard->sentinel, "SENTINEL", "MASTER", service) ? number_of(shard, "quorum", 0) : 0;
+    uint32_t peers = 0, votes = 1;
+
+    if (!ask(shard, RLI_TO_SENTINEL, &shard->sentinel, "SENTINEL", "SENTINELS", service)) {
+        shard_unchecked(shard, "whether enough Sentinels can vote");
+        return true;
+    }
+    for (; shard_field(shard, "flags", peers); peers++)
+        votes += is_reachable(shard, peers);
+    int64_t needed = rli_max(quorum, (peers + 1) / 2 + 1);
+    return votes >= needed || shard_fail(shard, RL_BUSY, "the Sentinel %s needs %lld votes, but can get only %u",
+                                         name_of(&shard->sentinel), (long long)needed, votes);
+}
+
 bool coordination_would_end(struct shard *shard)
 {
     const struct rli_group *group = &shard->survey.group;
@@ -66,5 +85,5 @@ bool coordination_would_end(struct shard *shard)
     for (uint32_t i = 0; i < group->count; i++)
         if ((!i || shard->candidates[i]) && !sentinel_is_permitted(shard, &group->members[i].address))
             return false;
-    return addresses_agree(shard) && shard_await_replicas(shard, NULL, now_ms() + CATCH_UP_MS);
+    return election_can_be_won(shard) && addresses_agree(shard) && shard_await_replicas(shard, NULL, now_ms() + CATCH_UP_MS);
 }

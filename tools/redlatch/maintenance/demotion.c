@@ -89,6 +89,13 @@ bool demotion_cannot_wait(struct rli_maintenance *m, const struct rli_primary *s
            (now_ms() >= shard->paused_until - LAST_MOMENT_MS || needs_old_primary(shard, successor));
 }
 
+bool demotion_must_retry(struct rli_maintenance *m)
+{
+    const struct shard *shard = (struct shard *)m;
+
+    return shard->may_demote && !shard->demoted_at && now_ms() < shard->paused_until;
+}
+
 static bool is_late(const struct shard *shard)
 {
     return shard->paused_until && shard->demoted_at >= shard->paused_until;
@@ -126,8 +133,10 @@ void demotion_report(struct shard *shard)
             name, (long long)(left > 0 ? left : 0));
     else if (shard->coordinated)
         say("warning: %s may still be a primary and paused, and the Sentinel %s in its failover, for up to %lld s. If no replica "
-            "has been promoted, send that primary FAILOVER ABORT and then CLIENT UNPAUSE",
-            name, name_of(&shard->sentinel), (long long)shard->failover_timeout_ms / 1000);
+            "has been promoted, send that primary FAILOVER ABORT and then CLIENT UNPAUSE. If it dies, it may not be replaced for "
+            "up to %lld s",
+            name, name_of(&shard->sentinel), (long long)shard->failover_timeout_ms / 1000,
+            (long long)shard->failover_timeout_ms / 500);
     else
         say("warning: %s may still be a primary; it blocks writes for 5 s after the request. If CLUSTER NODES shows it as the "
             "primary everywhere, try again after four node timeouts; otherwise stop it",

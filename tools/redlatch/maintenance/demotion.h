@@ -7,8 +7,9 @@
 
 /* Has the tool the permissions for it? Otherwise the reason is in m->why. */
 bool demotion_is_permitted(struct shard *shard);
-/* These are `cannot_wait` and `demote` of struct rli_maintenance. */
+/* These are `cannot_wait`, `must_retry` and `demote` of struct rli_maintenance. */
 bool demotion_cannot_wait(struct rli_maintenance *m, const struct rli_primary *successor);
+bool demotion_must_retry(struct rli_maintenance *m);
 bool demotion_run(struct rli_maintenance *m, struct rli_primary successor);
 /* Says in which state the old primary is left, unless it became a replica in time. */
 void demotion_report(struct shard *shard);

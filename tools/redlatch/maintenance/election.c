@@ -113,3 +113,12 @@ void election_record(struct shard *shard)
     record(shard, shard->elect->run_id, 4);
     record(shard, shard_primary(shard)->id, 2);
 }
+
+void election_forget(struct shard *shard)
+{
+    char keys[2][KEY];
+
+    if (shard->node_timeout_ms)
+        (void)ask_primary(shard, "DEL", key_of(shard, shard->elect->run_id, keys[0]),
+                          key_of(shard, shard_primary(shard)->id, keys[1]));
+}

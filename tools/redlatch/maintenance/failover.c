@@ -73,7 +73,11 @@ enum failover_result failover_start(struct shard *shard)
 {
     if (!shard_has_sentinels(shard)) {
         election_record(shard);
-        return judge_request(shard, ask(shard, RLI_TO_MEMBER, &shard->elect->address, "CLUSTER", "FAILOVER"));
+        enum failover_result result =
+            judge_request(shard, ask(shard, RLI_TO_MEMBER, &shard->elect->address, "CLUSTER", "FAILOVER"));
+        if (result == FAILOVER_REFUSED)
+            election_forget(shard);
+        return result;
     }
     if (!shard->coordinated)
         return pause_and_fail_over(shard);

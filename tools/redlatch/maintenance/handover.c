@@ -222,6 +222,7 @@ static int fail_over(struct rli_maintenance *m)
     }
     defer_signals(true);
     m->cannot_wait = demotion_cannot_wait;
+    m->must_retry = demotion_must_retry;
     m->demote = demotion_run;
     enum failover_result result = handover->shard.status ? FAILOVER_REFUSED : failover_start(&handover->shard);
     say_obstacles(handover);
@@ -263,7 +264,7 @@ int handover_command(struct options *options)
     int code = run_handover(&handover, options);
     if (handover.check || (handover.command && handover.tried))
         return code;
-    if (handover.tried) /* The demotion may have met some. */
+    if (handover.tried && !handover.shard.demoted_at) /* These have prevented the demotion. */
         say_obstacles(&handover);
     if (handover.command)
         say("%s was not run", handover.command[0]);

@@ -25,11 +25,16 @@ static bool has_flag(const struct shard *shard, uint32_t n, const char *flag)
     return flags && strstr(flags, flag);
 }
 
-static int64_t number_of(const struct shard *shard, const char *name, uint32_t n)
+int64_t number_of(const struct shard *shard, const char *name, uint32_t n)
 {
     const char *value = shard_field(shard, name, n);
 
     return value ? strtoll(value, NULL, 10) : -1;
+}
+
+bool is_reachable(const struct shard *shard, uint32_t n)
+{
+    return !has_flag(shard, n, "_down") && !has_flag(shard, n, "disconnected");
 }
 
 bool shows_failover(const struct shard *shard)
@@ -41,7 +46,7 @@ bool shows_failover(const struct shard *shard)
 
 static bool is_promotable(const struct shard *shard, uint32_t n)
 {
-    return !has_flag(shard, n, "_down") && !has_flag(shard, n, "disconnected") && number_of(shard, "slave-priority", n) != 0;
+    return is_reachable(shard, n) && number_of(shard, "slave-priority", n) != 0;
 }
 
 static bool has_value(const struct shard *shard, const char *name, uint32_t n, const char *value)
@@ -160,6 +165,11 @@ int64_t check_replicas(struct shard *shard, bool own_failover)
 
 /* ---- Permissions and settings ---------------------------------------------------------------- */
 
+static bool takes_no_writes(const char *why)
+{
+    return strstr(why, "SET: NOREPLICAS") || strstr(why, "SET: OOM") || strstr(why, "SET: MISCONF");
+}
+
 /* A server checks the permission before the arguments, so a command with a wrong argument tests it without any effect. So
  * does one in a transaction that is never executed. */
 #define probe(shard, to, address, ...) probe_with(shard, to, address, (const char *[]){__VA_ARGS__, THEN, NULL})
@@ -169,7 +179,7 @@ static void probe_with(struct shard *shard, enum rli_addressee to, const struct 
         return;
     if (!shard->last.refused)
         shard->silent = address;
-    if (!shard->last.refused || shard->m.status == RL_E_AUTH)
+    if (!shard->last.refused || shard->m.status == RL_E_AUTH || (address == shard_primary(shard) && takes_no_writes(shard->m.why)))
         shard_object_why(&shard->m);
     else if (strcasestr(shard->m.why, "ERR unknown")) /* It is renamed, or the server is too old. */
         shard_object(shard, EXIT_CONFIG, "%s", shard->m.why);
@@ -212,7 +222,9 @@ static void choose_method(struct shard *shard)
     int status = shard->m.status;
     memcpy(reason, shard->m.why, sizeof reason);
     shard->may_demote = demotion_is_permitted(shard);
-    if (shard->coordinated && !shard->may_demote) {
+    if (!shard->may_demote && !shard->last.refused) { /* Silence says nothing about permissions. */
+        shard_object_why(&shard->m);
+    } else if (shard->coordinated && !shard->may_demote) {
         say("the tool cannot pause and demote the primary in place of COORDINATED: %s", shard->m.why);
         shard_fail(shard, status, "%s", reason);
         shard_object_why(&shard->m);

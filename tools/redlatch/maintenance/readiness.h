@@ -14,12 +14,16 @@ void check_permissions_and_settings(struct shard *shard, bool own_failover);
 bool check_epoch(struct shard *shard);
 /* Does the reply to SENTINEL MASTER show a failover that is under way, or has happened since the survey? */
 bool shows_failover(const struct shard *shard);
+/* These read the n-th server in a Sentinel's reply. A missing number is -1. */
+int64_t number_of(const struct shard *shard, const char *name, uint32_t n);
+bool is_reachable(const struct shard *shard, uint32_t n);
 
 /* coordination.c: would SENTINEL FAILOVER COORDINATED end? Otherwise the reason is in m->why. */
 bool coordination_would_end(struct shard *shard);
 /* election.c: chooses shard->elect, and records the obstacles to its election. Returns in how many milliseconds they end, if known. */
 int64_t election_check(struct shard *shard);
-/* Leaves word for later runs that the election is about to be held. This is the one function here that writes. */
+/* Leaves word for later runs that the election is about to be held, or takes it back. Only these two functions write. */
 void election_record(struct shard *shard);
+void election_forget(struct shard *shard);
 
 #endif
