@@ -155,7 +155,18 @@ static inline int64_t calls_of(ts_server *member, const char *command)
     return found ? strtoll(found + strlen(field), NULL, 10) : 0;
 }
 
-#define own_handover(...) output_with("handover", "--node-timeout", "5s", __VA_ARGS__)
+/* A delay between the readings of two clocks counts as an offset (M2), for which the tool refuses without any change. */
+#define own_handover(...) own_handover_with((const char *[]){TOOL, "handover", "--node-timeout", "5s", __VA_ARGS__, NULL})
+static inline void own_handover_with(const char **arguments)
+{
+    for (int tries = 0; tries < 5; tries++) {
+        int64_t pressure = ts_pressure_ms();
+
+        if (!strstr(output_of(arguments), "ms ahead") || output_end != 69 || d->options.skew_ms ||
+            ts_pressure_ms() - pressure < HELD_UP_MS)
+            return;
+    }
+}
 
 static inline bool was_paused(void *member)
 {

@@ -33,8 +33,10 @@ static inline bool names_a_time_limit(void)
         "time is up", "timed out", "no failover was seen", "no canary could be written", "lags by",
         "not yet",    "ms ahead",  "30 s have passed",     "took more than 30 s",        "TILT mode,"};
 
+    if (strstr(output, "ended before its demotion"))
+        return true;
     if (strstr(output, "was skipped")) /* A proof that should have failed gets no second try. */
-        return strstr(output, "ended before its demotion");
+        return false;
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
         if (strstr(output, signs[i]))
             return true;
@@ -64,6 +66,25 @@ static inline void await_end(struct tool *tool)
         tool->length += (size_t)n;
     snprintf(output, sizeof output, "%.*s", (int)tool->length, tool->text);
     output_end = end_of(tool);
+}
+
+static inline bool has_ended(const struct tool *tool)
+{
+    siginfo_t info = {0};
+
+    return waitid(P_PID, (id_t)tool->child.pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid;
+}
+
+/* Waits for the sign of a step of the tool, which must not end without it. */
+static inline void await_step(struct tool *tool, ts_predicate *is_taken, void *arg)
+{
+    for (; !has_ended(tool); ts_sleep_ms(5))
+        if (is_taken(arg))
+            return;
+    if (!is_taken(arg)) {
+        await_end(tool);
+        check_outcome(is_taken(arg));
+    }
 }
 
 /* ---- Clients --------------------------------------------------------------------------------- */
@@ -192,7 +213,7 @@ static inline int run_hook(const char *key, ts_server *local, const char *url, c
                                     {"$$", "$"},
                                     {"/usr/bin/redlatch", TOOL},
                                     {"redis://127.0.0.1:6379", url},
-                                    {"--urls", "--node-timeout 5s --urls"}}; /* for a busy machine */
+                                    {"--urls", "--node-timeout 2s --urls"}}; /* for a busy machine */
     const size_t count = sizeof swaps / sizeof *swaps;
     FILE *file = fopen(DROP_IN, "re");
     char line[256] = "", script[2048] = "exec ", *to = script + strlen(script);

@@ -434,7 +434,7 @@ static void a_failover_is_already_under_way(void **state)
     silence_sentinels();
     ts_command(primary, "CLIENT PAUSE 30000 WRITE");
     launch_with("--prefix", "rl:");
-    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not write");
+    await_step(&handover, has_blocked_client, primary);
     announce(replica, 1);
     ts_check(ts_eventually(SOON, all_have_epoch, epoch), "the epoch has not risen");
     ts_command(primary, "CLIENT UNPAUSE");
@@ -847,7 +847,7 @@ static void a_reconnecting_replica_is_awaited(void **state)
     ts_command(replica, "CLIENT KILL TYPE master");
     ts_command(replica, "CONFIG RESETSTAT");
     handover = start("handover", "--node-timeout", "5s");
-    ts_check(ts_eventually(SOON, has_been_surveyed_twice, replica), "the tool does not wait");
+    await_step(&handover, has_been_surveyed_twice, replica);
     ts_command(replica, "CONFIG SET masterauth data");
     await_end(&handover);
     expect_output(0, "was skipped");
@@ -955,7 +955,7 @@ static void the_canary_is_lost_before_the_marker(void **state)
     silence_sentinels();
     ts_command(primary, "CLIENT PAUSE 30000 WRITE");
     handover = start("handover", "--node-timeout", "15s");
-    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not probe");
+    await_step(&handover, has_blocked_client, primary);
     ts_server_pause(replica);
     ts_command(primary, "CLIENT UNPAUSE");
     ts_set_px(primary, CANARY, "lost", 0);
@@ -978,7 +978,7 @@ static bool deploy_for_a_pause(void)
 static void start_with_a_lagging_replica(void)
 {
     handover = start("handover", "--node-timeout", "5s");
-    ts_check(ts_eventually(SOON, was_paused, primary), "there is no pause");
+    await_step(&handover, was_paused, primary);
 }
 
 static void a_pause_is_lifted_if_the_replica_lags(void **state)

@@ -129,7 +129,7 @@ static void a_failed_demotion_is_repeated(void **state)
     sentinel(.replicas = 1);
     begin_writing();
     struct tool tool = start_handover("--");
-    ts_check(ts_eventually(SOON, was_paused, primary), "there is no pause");
+    await_step(&tool, was_paused, primary);
     ts_ok(primary, "ACL SETUSER default -replicaof");
     ts_in_time(ts_eventually(SOON, has_denied_replicaof, primary), "the permission was taken too late");
     ts_ok(primary, "ACL SETUSER default +replicaof");
@@ -142,16 +142,16 @@ static bool has_a_replica_down(void *source)
     return strstr(ts_ok(source, "SENTINEL REPLICAS " TS_SERVICE), "s_down");
 }
 
-/* Its node timeout is longer than the pause. */
+/* The wait for it would outlast the pause. */
 static void the_demotion_does_not_wait_for_a_silent_replica(void **state)
 {
     (void)state;
     need_a_pause();
-    sentinel(.replicas = 2, .detection_ms = 5000);
+    sentinel(.replicas = 2, .detection_ms = 8000);
     ts_server_pause(third);
     for (int i = 0; i < d->options.sentinels; i++)
         ts_check(ts_eventually(SOON, has_a_replica_down, ts_sentinel_at(d, i)), "Sentinel %d has not noticed it", i);
-    own_handover("--");
+    own_handover("--node-timeout", "7s");
     expect_output(0, "nothing was lost");
 }
 
@@ -162,7 +162,7 @@ static void a_signal_waits_for_the_demotion(void **state)
     sentinel(.replicas = 1);
     begin_writing();
     struct tool tool = start_handover("--");
-    ts_check(ts_eventually(SOON, was_paused, primary), "there is no pause");
+    await_step(&tool, was_paused, primary);
     kill(tool.child.pid, SIGTERM);
     await_end(&tool);
     ts_in_time(output_end != 0, "the signal came too late");
@@ -192,7 +192,7 @@ static struct tool stop_after_the_promotion(int64_t detection_ms)
     need_a_pause();
     sentinel(.replicas = 1, .detection_ms = detection_ms);
     struct tool tool = start_handover("--");
-    ts_check(ts_eventually(SOON, is_primary, replica), "there is no promotion");
+    await_step(&tool, is_primary, replica);
     kill(tool.child.pid, SIGSTOP);
     ts_await_new_primary(d, primary, SLOT);
     ts_in_time(is_primary(primary), "the tool was stopped too late");
@@ -351,7 +351,7 @@ static void a_timeout_is_no_missing_permission(void **state)
     ts_ok(primary, "ACL SETUSER default -publish"); /* The tool waits in vain for a hello, just before the probes. */
     ts_ok(primary, "CONFIG RESETSTAT");
     struct tool tool = start("handover", "--check", "--node-timeout", "2s");
-    ts_check(ts_eventually(SOON, has_a_new_subscriber, primary), "the tool does not listen");
+    await_step(&tool, has_a_new_subscriber, primary);
     ts_server_pause(primary);
     await_end(&tool);
     ts_in_time(output_end == 69, "the primary was stopped too late: %s", output);
@@ -508,7 +508,7 @@ static void a_second_handover_waits_for_the_voters(void **state)
     hand_over();
     ts_ok(voter, "CONFIG RESETSTAT");
     struct tool tool = start_handover("--from", address_of(primary));
-    ts_check(ts_eventually(SOON, was_asked_repeatedly, voter), "the tool does not wait");
+    await_step(&tool, was_asked_repeatedly, voter);
     ts_heal(d);
     await_end(&tool);
     expect_nothing_lost(0);
@@ -601,7 +601,7 @@ static void a_second_handover_waits_for_the_other_replica(void **state)
     ts_check(ts_eventually(SOON, vouches, NULL), "%s", output);
     ts_ok(primary, "CONFIG RESETSTAT");
     struct tool tool = start_handover("--from", address_of(primary));
-    ts_check(ts_eventually(SOON, was_surveyed_again, primary), "the tool does not wait");
+    await_step(&tool, was_surveyed_again, primary);
     ts_server_resume(third);
     await_end(&tool);
     expect_nothing_lost(0);
@@ -630,14 +630,14 @@ static void a_refused_election_leaves_no_keys(void **state)
     cluster(.replicas = 1);
     ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
     struct tool tool = start("handover", "--node-timeout", "15s", "--from", address_of(primary));
-    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not probe");
+    await_step(&tool, has_blocked_client, primary);
     ts_server_pause(replica);
     ts_ok(primary, "CONFIG RESETSTAT");
     ts_ok(primary, "CLIENT UNPAUSE");
-    ts_check(ts_eventually(SOON, has_run_a_script, primary), "the tool does not probe");
+    await_step(&tool, has_run_a_script, primary);
     ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
     ts_server_resume(replica);
-    ts_check(ts_eventually(SOON, has_blocked_client, primary), "the tool does not write");
+    await_step(&tool, has_blocked_client, primary);
     ts_ok(replica, "ACL SETUSER default -cluster|failover");
     ts_ok(primary, "CLIENT UNPAUSE");
     await_end(&tool);

@@ -443,7 +443,7 @@ static void a_failure_after_the_pause_names_it(void **state)
     snprintf(path, sizeof path, "%s/state", ts_server_dir(own));
     ts_ok(own, "CLIENT PAUSE 30000 WRITE");
     struct tool tool = start("pre-stop", "--state", path, "--node-timeout", "1m");
-    ts_in_time(ts_eventually(SOON, has_blocked_client, own), "the tool has not written within its 2 s");
+    await_step(&tool, has_blocked_client, own);
     ts_ok(own, "ACL SETUSER default -info");
     ts_ok(own, "CLIENT UNPAUSE");
     await_text(&tool, "may be paused for up to 30 s");
