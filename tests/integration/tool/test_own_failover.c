@@ -16,24 +16,13 @@ static void begin_writing(void)
     first_write = await_application(primary);
 }
 
-/* Reads all that the tool says into `output`. */
-static void await_end(struct tool *tool)
-{
-    ssize_t n;
-
-    while ((n = read(tool->child.in, tool->text + tool->length, sizeof tool->text - 1 - tool->length)) > 0)
-        tool->length += (size_t)n;
-    snprintf(output, sizeof output, "%.*s", (int)tool->length, tool->text);
-    output_end = end_of(tool);
-}
-
 /* The successor becomes `primary`. */
 static void expect_nothing_lost(int status)
 {
     ts_server *old = primary;
 
     expect_output(status, "nothing was lost");
-    ts_check(!strstr(output, "warning"), "%s", output);
+    check_outcome(!strstr(output, "warning"));
     primary = ts_await_new_primary(d, old, SLOT);
     ts_equal(lost_writes(primary, first_write), 0);
     ts_check(!is_primary(old), "the old primary is still one");
@@ -92,7 +81,7 @@ static void the_old_primary_is_demoted_after_the_reading(void **state)
     }
     ts_check(ts_mono_ms() - unnamed_at >= 1000, "the demotion has come before the reading");
     await_end(&tool);
-    check_output("may restart as a primary"); /* These servers have no configuration file. */
+    expect_output(0, "may restart as a primary"); /* These servers have no configuration file. */
     expect_nothing_lost(0);
     ts_equal(calls_of(old, "config|rewrite"), 1);
     ts_equal(calls_of(old, "client|kill") >= 2, true);
@@ -124,8 +113,46 @@ static void the_demotion_comes_before_the_pause_ends(void **state)
     ts_ok(replica, "CONFIG SET maxmemory 1");
     own_handover("--");
     expect_output(1, "no canary could be written");
-    ts_check(!is_primary(primary), "there was no demotion: %s", output);
+    check_outcome(!is_primary(primary));
     ts_in_time(!strstr(output, "warning"), "%s", output);
+}
+
+static bool has_denied_replicaof(void *member)
+{
+    return strstr(ts_ok(member, "ACL LOG"), "replicaof");
+}
+
+static void a_failed_demotion_is_repeated(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1);
+    begin_writing();
+    struct tool tool = start_handover("--");
+    await_step(&tool, was_paused, primary);
+    ts_ok(primary, "ACL SETUSER default -replicaof");
+    ts_in_time(ts_eventually(SOON, has_denied_replicaof, primary), "the permission was taken too late");
+    ts_ok(primary, "ACL SETUSER default +replicaof");
+    await_end(&tool);
+    expect_nothing_lost(0);
+}
+
+static bool has_a_replica_down(void *source)
+{
+    return strstr(ts_ok(source, "SENTINEL REPLICAS " TS_SERVICE), "s_down");
+}
+
+/* The wait for it would outlast the pause. */
+static void the_demotion_does_not_wait_for_a_silent_replica(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 2, .detection_ms = 8000);
+    ts_server_pause(third);
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_check(ts_eventually(SOON, has_a_replica_down, ts_sentinel_at(d, i)), "Sentinel %d has not noticed it", i);
+    own_handover("--node-timeout", "7s");
+    expect_output(0, "nothing was lost");
 }
 
 static void a_signal_waits_for_the_demotion(void **state)
@@ -135,7 +162,7 @@ static void a_signal_waits_for_the_demotion(void **state)
     sentinel(.replicas = 1);
     begin_writing();
     struct tool tool = start_handover("--");
-    ts_check(ts_eventually(SOON, was_paused, primary), "there is no pause");
+    await_step(&tool, was_paused, primary);
     kill(tool.child.pid, SIGTERM);
     await_end(&tool);
     ts_in_time(output_end != 0, "the signal came too late");
@@ -165,7 +192,7 @@ static struct tool stop_after_the_promotion(int64_t detection_ms)
     need_a_pause();
     sentinel(.replicas = 1, .detection_ms = detection_ms);
     struct tool tool = start_handover("--");
-    ts_check(ts_eventually(SOON, is_primary, replica), "there is no promotion");
+    await_step(&tool, is_primary, replica);
     kill(tool.child.pid, SIGSTOP);
     ts_await_new_primary(d, primary, SLOT);
     ts_in_time(is_primary(primary), "the tool was stopped too late");
@@ -180,7 +207,7 @@ static void a_late_demotion_is_reported(void **state)
     ts_ok(primary, "DEL unused"); /* This returns when the pause is over. */
     kill(tool.child.pid, SIGCONT);
     await_end(&tool);
-    check_output("ended before its demotion");
+    check_outcome(strstr(output, "ended before its demotion"));
     ts_check(!strstr(output, "nothing was lost") && !is_primary(primary), "%s", output);
 }
 
@@ -297,6 +324,40 @@ static void check_foresees_a_lagging_replica(void **state)
     ts_check(!was_paused(primary), "there was a pause");
 }
 
+static void check_foresees_a_primary_that_takes_no_writes(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 1);
+    ts_ok(primary, "CONFIG SET min-replicas-to-write 2");
+    own_handover("--check");
+    expect_output(69, "NOREPLICAS");
+    ts_ok(primary, "CONFIG SET min-replicas-to-write 0");
+    ts_ok(primary, "CONFIG SET maxmemory 1");
+    own_handover("--check");
+    expect_output(69, "OOM");
+}
+
+static bool has_a_new_subscriber(void *member)
+{
+    return calls_of(member, "subscribe") > 0;
+}
+
+/* The primary stops after the survey, so no probe of it is answered. */
+static void a_timeout_is_no_missing_permission(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1);
+    ts_ok(primary, "ACL SETUSER default -publish"); /* The tool waits in vain for a hello, just before the probes. */
+    ts_ok(primary, "CONFIG RESETSTAT");
+    struct tool tool = start("handover", "--check", "--node-timeout", "2s");
+    await_step(&tool, has_a_new_subscriber, primary);
+    ts_server_pause(primary);
+    await_end(&tool);
+    ts_in_time(output_end == 69, "the primary was stopped too late: %s", output);
+    ts_check(!strstr(output, "cannot demote"), "%s", output);
+}
+
 static struct tool start_waiting_run(const char *gate)
 {
     struct tool tool = start_handover("--", "sh", "-c", "echo started; until [ -e \"$0\" ]; do sleep 0.05; done", gate);
@@ -398,6 +459,23 @@ static void coordinated_needs_a_replica_that_keeps_up(void **state)
     ts_equal(lost_writes(primary, first_write), 0);
 }
 
+static bool misses_a_peer(void *source)
+{
+    return !is_connected_to_its_peers(source);
+}
+
+static void coordinated_needs_the_sentinels_quorum(void **state)
+{
+    (void)state;
+    deploy_coordinating(false);
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_ok(ts_sentinel_at(d, i), "SENTINEL SET " TS_SERVICE " quorum 3");
+    ts_server_kill(ts_sentinel_at(d, 2));
+    ts_check(ts_eventually(SOON, misses_a_peer, ts_sentinel_at(d, 0)), "the Sentinel has not noticed it");
+    hand_over();
+    ts_equal(calls_of(replica, "failover"), 0);
+}
+
 /* The tool may not look, and the Sentinel's transaction is refused. */
 static void a_coordinated_failover_that_hangs_is_reported(void **state)
 {
@@ -407,6 +485,7 @@ static void a_coordinated_failover_that_hangs_is_reported(void **state)
     ts_ok(primary, "ACL SETUSER default -failover");
     own_handover("--");
     expect_output(1, "in its failover, for up to 4 s");
+    check_output("not be replaced for up to 8 s");
 }
 
 /* ---- A cluster ------------------------------------------------------------------------------- */
@@ -429,7 +508,7 @@ static void a_second_handover_waits_for_the_voters(void **state)
     hand_over();
     ts_ok(voter, "CONFIG RESETSTAT");
     struct tool tool = start_handover("--from", address_of(primary));
-    ts_check(ts_eventually(SOON, was_asked_repeatedly, voter), "the tool does not wait");
+    await_step(&tool, was_asked_repeatedly, voter);
     ts_heal(d);
     await_end(&tool);
     expect_nothing_lost(0);
@@ -522,7 +601,7 @@ static void a_second_handover_waits_for_the_other_replica(void **state)
     ts_check(ts_eventually(SOON, vouches, NULL), "%s", output);
     ts_ok(primary, "CONFIG RESETSTAT");
     struct tool tool = start_handover("--from", address_of(primary));
-    ts_check(ts_eventually(SOON, was_surveyed_again, primary), "the tool does not wait");
+    await_step(&tool, was_surveyed_again, primary);
     ts_server_resume(third);
     await_end(&tool);
     expect_nothing_lost(0);
@@ -536,6 +615,36 @@ static void a_lagging_replica_is_not_asked(void **state)
     cut_off(primary, replica);
     own_handover("--from", address_of(primary));
     expect_output(69, "lags by");
+}
+
+static bool has_run_a_script(void *member)
+{
+    return calls_of(member, "eval") > 0;
+}
+
+/* Holds the tool at the primary's probes, at the replica's, and then at the marker. */
+static void a_refused_election_leaves_no_keys(void **state)
+{
+    (void)state;
+    need_a_pause(); /* Valkey 9 gets no such keys. */
+    cluster(.replicas = 1);
+    ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
+    struct tool tool = start("handover", "--node-timeout", "15s", "--from", address_of(primary));
+    await_step(&tool, has_blocked_client, primary);
+    ts_server_pause(replica);
+    ts_ok(primary, "CONFIG RESETSTAT");
+    ts_ok(primary, "CLIENT UNPAUSE");
+    await_step(&tool, has_run_a_script, primary);
+    ts_ok(primary, "CLIENT PAUSE 30000 WRITE");
+    ts_server_resume(replica);
+    await_step(&tool, has_blocked_client, primary);
+    ts_ok(replica, "ACL SETUSER default -cluster|failover");
+    ts_ok(primary, "CLIENT UNPAUSE");
+    await_end(&tool);
+    expect_output(77, "nothing was changed");
+    ts_ok(replica, "ACL SETUSER default +cluster|failover");
+    own_handover("--check");
+    expect_output(0, "would work");
 }
 
 static void cluster_nodes_may_be_long(void **state)
@@ -563,7 +672,7 @@ static void ten_in_a_row(void)
     begin_writing();
     for (int done = 0; done < 10;) {
         struct tool tool = start("handover", "--from", address_of(primary));
-        int64_t pause = lock_throughout(&tool);
+        int64_t pause = lock_throughout(&tool, 50);
 
         await_end(&tool);
         if (output_end == 69) {
@@ -605,6 +714,8 @@ int main(int argc, char **argv)
         ts_test(a_successor_that_needs_a_replica_gets_one),
         ts_test(the_demotion_does_not_wait_for_a_clock),
         ts_test(the_demotion_comes_before_the_pause_ends),
+        ts_test(a_failed_demotion_is_repeated),
+        ts_test(the_demotion_does_not_wait_for_a_silent_replica),
         ts_test(a_signal_waits_for_the_demotion),
         ts_test(without_the_permissions_the_pause_runs_out),
         ts_test(a_late_demotion_is_reported),
@@ -615,17 +726,21 @@ int main(int argc, char **argv)
         ts_test(the_sentinels_must_have_seen_the_last_demotion),
         ts_test(another_election_is_foreseen),
         ts_test(check_foresees_a_lagging_replica),
+        ts_test(check_foresees_a_primary_that_takes_no_writes),
+        ts_test(a_timeout_is_no_missing_permission),
         ts_test(two_runs_at_once_both_tell_the_truth),
         ts_test(coordinated_is_the_first_choice),
         ts_test(coordinated_needs_one_spelling),
         ts_test(coordinated_needs_the_sentinels_permissions),
         ts_test(coordinated_needs_a_replica_that_keeps_up),
+        ts_test(coordinated_needs_the_sentinels_quorum),
         ts_test(a_coordinated_failover_that_hangs_is_reported),
         ts_test(a_second_handover_waits_for_the_voters),
         ts_test(a_replica_is_not_asked_for_two_elections_in_a_row),
         ts_test(a_primary_is_not_replaced_twice_in_a_row),
         ts_test(a_second_handover_waits_for_the_other_replica),
         ts_test(a_lagging_replica_is_not_asked),
+        ts_test(a_refused_election_leaves_no_keys),
         ts_test(cluster_nodes_may_be_long),
     };
 
