@@ -299,6 +299,47 @@ static void a_second_stop_starts_the_stop_timeout(void **state)
     ts_equal(end_of(&job), -SIGKILL);
 }
 
+/* The keeper reads nothing meanwhile, so the front's socket fills up. */
+static void a_stop_survives_a_burst(void **state)
+{
+    (void)state;
+    struct tool job = start_job(TOOL, "run", "burst", COUNT(SIGTERM));
+
+    await_text(&job, "ready");
+    pid_t keeper = child_of(job.child.pid);
+    ts_check(keeper, "no keeper");
+    kill(keeper, SIGSTOP);
+    for (int i = 0; i < 2000; i++)
+        kill(job.child.pid, SIGRTMIN + 1);
+    ts_sleep_ms(200); /* SIGTERM would overtake those that are pending. */
+    kill(job.child.pid, SIGTERM);
+    ts_sleep_ms(200);
+    kill(keeper, SIGCONT);
+    await_text(&job, "got 1");
+    ts_equal(counted(&job), 1 + OTHER);
+}
+
+/* The front is stopped, so it learns of the signal only after the command has begun. */
+static void ctrl_c_just_before_a_later_term(void **state)
+{
+    (void)state;
+    struct tool terminal = start_on_terminal(TOOL, "elect", "-t", "6s", "-g", "0", "-s", "KILL", "later", COUNT(SIGINT));
+
+    await_text(&terminal, "ready");
+    ts_set_px(server, "rl:later", "0123456789abcdef0123456789abcdef:another", 0);
+    await_text(&terminal, "the lock was lost");
+    kill(terminal.child.pid, SIGSTOP);
+    await_stop(&terminal);
+    ts_equal(write(terminal.child.in, "\x03", 1), 1);
+    await_text(&terminal, "^C");
+    terminal.text[terminal.length = 0] = '\0';
+    ts_del(server, "rl:later");
+    await_text(&terminal, "ready");
+    kill(terminal.child.pid, SIGCONT);
+    await_text(&terminal, "got 1");
+    ts_equal(counted(&terminal), 1);
+}
+
 /* ---- Hangups and reloads -------------------------------------------------------------------------------------------------------- */
 
 static void a_hangup_reaches_the_command(void **state)
@@ -365,6 +406,27 @@ static void the_terminal_may_go_after_the_signal(void **state)
     ts_equal(counted(&leader), 0);
 }
 
+/* The shell's SIGHUP has also ended the leader. The front is stopped so that the second it allows for the terminal cannot run out. */
+static void a_standby_may_win_before_the_terminal_goes(void **state)
+{
+    (void)state;
+    struct tool leader = start_holder("elect", "wins");
+    struct tool terminal = start_on_terminal(UNDER_A_SHELL, TOOL, "elect", "wins", "sh", "-c", "echo ready; exec sleep 60");
+    pid_t front = await_waiting_under_a_shell(&terminal);
+    int64_t begun = ts_now_ms();
+
+    kill(front, SIGHUP);
+    ts_check(ts_eventually(SOON, has_taken_its_signals, &front), "the signal stays pending");
+    ts_sleep_ms(100); /* for it to find no lease */
+    kill(front, SIGSTOP);
+    ts_took(ts_now_ms() - begun, 0, 999);
+    ts_equal(counted(&leader), 0);
+    await_text(&terminal, "ready");
+    hang_up(&terminal);
+    kill(front, SIGCONT);
+    ts_equal(end_of(&terminal), 128 + SIGHUP);
+}
+
 static void a_leader_stands_again_after_a_reload_but_not_a_hangup(void **state)
 {
     (void)state;
@@ -397,6 +459,9 @@ int main(int argc, char **argv)
                                        ts_test(one_stop_by_two_ways_is_one),
                                        ts_test(a_hangup_reaches_the_command),
                                        ts_test(a_hangup_ends_a_standby),
+                                       ts_test(a_stop_survives_a_burst),
+                                       ts_test(ctrl_c_just_before_a_later_term),
+                                       ts_test(a_standby_may_win_before_the_terminal_goes),
                                        ts_test(the_terminal_may_go_after_the_signal)};
 
     if (argc == 3 && strcmp(argv[1], "count") == 0)

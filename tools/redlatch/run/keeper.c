@@ -146,9 +146,11 @@ static void pass_on(struct keeper *k, const struct signal_message *message)
 {
     bool is_stale = !message->ends_wait && message->at < k->taken_at; /* it was meant for an earlier term */
 
-    if (!message->number || k->ended || is_stale || (message->to_group && !misses_group_signals(k)))
+    if ((message->repeats && k->told) || k->ended || is_stale || (message->to_group && !misses_group_signals(k)))
         return;
     kill(k->child, message->number); /* not collected yet, so the pid is still its own */
+    if (message->continues)
+        kill(k->child, SIGCONT);
     k->told = k->told || message->stops || message->number == SIGHUP;
     if (!message->to_group && (message->number == SIGINT || message->number == SIGTERM))
         count_stop(k, message->at);
@@ -345,6 +347,7 @@ static void end_term(struct keeper *k)
 {
     atomic_store(&k->run->shared->held_until, 0);
     atomic_store(&k->run->shared->not_executed, 0);
+    atomic_store(&k->run->shared->outside_group, true);
     timer_delete(k->resume);
     close(k->timer);
     close(k->children);

@@ -26,6 +26,7 @@
 
 enum { CANCEL_MS = 5000 /* a keeper that has not stopped waiting by then hangs */ };
 enum { HANGUP_MS = 1000 /* a shell that exits sends its SIGHUP before the terminal is gone, but not by more than this */ };
+enum { RESEND_MS = 10 };
 
 struct front {
     struct run *run;
@@ -36,6 +37,8 @@ struct front {
     bool must_end;      /* one that asks for a stop has come */
     int64_t give_up;    /* when the keeper has to be gone; 0 = no limit but the lease */
     int64_t recheck_at; /* when to look whether a SIGHUP was a hangup after all; 0 = never */
+    /* What the keeper's socket had no room for, or number 0. Until it is sent, further signals stay pending. */
+    struct signal_message unsent;
 };
 
 /* ---- Signals ------------------------------------------------------------------------------------------------------------------- */
@@ -62,11 +65,13 @@ static void tell_keeper(struct front *f, struct signal_message message)
 {
     bool waits = !atomic_load(&f->run->shared->held_until);
 
-    if (message.ends_wait || !waits) /* a waiting keeper does not read, and its socket must not fill up */
-        send(f->run->front_socket, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    f->unsent.number = 0;
+    if ((message.ends_wait || !waits) && /* a waiting keeper does not read, and its socket must not fill up */
+        send(f->run->front_socket, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 && errno == EAGAIN)
+        f->unsent = message;
     if (!message.ends_wait)
         return;
-    f->caught = message.number ? message.number : SIGHUP;
+    f->caught = message.number;
     f->must_end = f->must_end || message.stops;
     kill(f->keeper, CANCEL_SIGNAL);
     if (waits && !f->give_up)
@@ -78,21 +83,17 @@ static void on_signal(struct front *f, const siginfo_t *info)
     struct signal_message message = signals_classify(f->run, info);
 
     tell_keeper(f, message);
-    if (message.number != SIGHUP)
-        return;
-    if (!message.stops)
+    if (message.number == SIGHUP && !message.stops)
         f->recheck_at = message.at + HANGUP_MS;
-    else if (info->si_code == SI_KERNEL && !message.to_group) /* a hangup also continues the session's leader */
-        tell_keeper(f, (struct signal_message){.number = SIGCONT, .at = message.at});
 }
 
 static void recheck_terminal(struct front *f)
 {
-    if (!f->recheck_at || now_ms() < f->recheck_at)
+    if (!f->recheck_at || now_ms() < f->recheck_at || f->unsent.number)
         return;
     f->recheck_at = 0;
     if (signals_terminal_is_gone(f->run))
-        tell_keeper(f, (struct signal_message){.stops = true, .ends_wait = true});
+        tell_keeper(f, (struct signal_message){.number = SIGHUP, .stops = true, .ends_wait = true, .repeats = true});
 }
 
 /* ---- The keeper ---------------------------------------------------------------------------------------------------------------- */
@@ -131,17 +132,26 @@ static int64_t deadline(const struct front *f)
 /* Waits for the keeper's end, but no longer than the lease lasts. */
 static void watch_keeper(struct front *f)
 {
+    sigset_t own;
+
+    sigemptyset(&own);
+    sigaddset(&own, SIGCHLD);
+    sigaddset(&own, f->run->wake);
     for (;;) {
+        if (f->unsent.number)
+            tell_keeper(f, f->unsent);
         recheck_terminal(f);
-        int64_t at = deadline(f);
+        int64_t at = deadline(f), again_at = f->unsent.number ? now_ms() + RESEND_MS : f->recheck_at;
         siginfo_t info = {0};
 
         if (at && at <= now_ms())
             return;
-        if (f->recheck_at && (!at || f->recheck_at < at))
-            at = f->recheck_at;
+        if (again_at && (!at || again_at < at))
+            at = again_at;
         timer_settime(f->timer, TIMER_ABSTIME, &(struct itimerspec){.it_value = timespec_of_ms(at)}, NULL);
-        sigwaitinfo(&f->awaited, &info);
+        sigwaitinfo(f->unsent.number ? &own : &f->awaited, &info);
+        if (info.si_signo == f->run->wake && info.si_code == SI_USER && info.si_pid == f->keeper)
+            atomic_store(&f->run->shared->outside_group, false); /* a term has begun, and a terminal's signals are taken first */
         if (info.si_signo == SIGCHLD && keeper_is_gone(f)) {
             f->keeper = 0;
             return;

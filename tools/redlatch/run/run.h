@@ -24,6 +24,7 @@
 struct shared {
     _Atomic int64_t held_until;  /* now_ms() at which the lease may end; 0 before there is one */
     _Atomic int not_executed;    /* the command's exit status is ours: there is no such program */
+    _Atomic bool outside_group;  /* a later term's command may have missed a signal to the group that the front has yet to take */
     char settings[INHERIT_SIZE]; /* for the command's environment; the keeper writes it before the grant */
 };
 
@@ -46,11 +47,13 @@ struct run {
 
 /* Front to keeper: this signal came. */
 struct signal_message {
-    int number;     /* 0 = there is none to pass on */
+    int number;
     int64_t at;     /* now_ms() */
     bool to_group;  /* the kernel has sent it to our whole process group */
     bool stops;     /* it asks the tool to end, so no further term follows */
     bool ends_wait; /* if there is no lease yet */
+    bool continues; /* SIGCONT follows, as a hangup sends it to the session's leader */
+    bool repeats;   /* an earlier SIGHUP was a hangup after all; pass it on only to a command that has missed it */
 };
 
 /* Keeper to front: how to end. The last one counts. */

@@ -38,6 +38,8 @@ struct signal_message signals_classify(const struct run *run, const siginfo_t *i
 
     /* A terminal signals its foreground group, but a hangup goes to the session's leader alone. So does an inherited alarm. */
     message.to_group = by_kernel && number != SIGALRM && !(number == SIGHUP && getsid(0) == getpid());
+    message.continues = by_kernel && number == SIGHUP && !message.to_group;
+    message.to_group = message.to_group && !atomic_load(&run->shared->outside_group);
     /* To `elect`, a SIGHUP is a reload unless it is a hangup. That of a shell looks like any other. */
     message.stops = number == SIGINT || number == SIGTERM || number == SIGQUIT ||
                     (number == SIGHUP && (!run->elects || by_kernel || signals_terminal_is_gone(run)));
