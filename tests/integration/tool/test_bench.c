@@ -178,6 +178,27 @@ static void drill_is_clean(void **state)
     ts_server_stop(own);
 }
 
+/* The first hold is longer than the outage, but ends during it. The second spans it. */
+static void drill_needs_a_hold_that_spans_the_outage(void **state)
+{
+    (void)state;
+    for (int spans = 0; spans < 2; spans++) {
+        ts_server *own = ts_server_start(NULL);
+        struct tool tool = start_bench(UNTIL_STOPPED, "--urls", ts_server_url(own), "--names", "1", "--clients", "2", "--ttl",
+                                       "10m", "--hold", spans ? "10m" : "3s");
+        await_key(own, "rl:bench-*");
+        ts_sleep_ms(spans ? 0 : 1500);
+        ts_server_kill(own);
+        ts_sleep_ms(spans ? 1000 : 2200);
+        ts_server_restart(own);
+        for (int64_t end = ts_mono_ms() + SOON; ts_calls(own, "get") < 15; ts_sleep_ms(2))
+            ts_check(!ts_is_past(end), "no waiter polls in the grace period");
+        interrupt(&tool, 0);
+        ts_check(strstr(tool.text, spans ? "\"note\":\"\"" : "too short"), "%s", tool.text);
+        ts_server_stop(own);
+    }
+}
+
 /* The lease is so long that no renewal tells the holder of its loss. */
 static void control_has_overlaps(void **state)
 {
@@ -271,4 +292,4 @@ static void statuses_without_a_lock(void **state)
 TOOL_MAIN(6, "tool/bench", ts_test(drill_is_clean), ts_test(expired_handle_is_no_overlap), ts_test(sentinel_and_cluster),
           ts_test(control_has_overlaps), ts_test(one_server_keeps_its_data), ts_test(statuses_without_a_lock),
           ts_test(five_servers), ts_test(tls_with_a_password), ts_test(one_name_limits_the_rate), ts_test(control_has_stale_tokens),
-          ts_test(long_hold_is_renewed_and_released))
+          ts_test(long_hold_is_renewed_and_released), ts_test(drill_needs_a_hold_that_spans_the_outage))

@@ -35,6 +35,7 @@ static struct worker {
     rl_client *client;
     rl_report *report;
     rl_lock *held;             /* from the grant until just before the release */
+    int64_t granted_us;        /* of `held` */
     int64_t locks, failing_us; /* failing_us: when its errors began; 0 while the servers answer */
 } * workers;
 
@@ -50,6 +51,7 @@ static int stop_fd; /* readable once the run is to end */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards tally, names and each worker's `held` */
 static struct {
     int64_t stop_us, gap_us, outage_us, errors, lost, overlaps, stale, counts[CAUSES];
+    int64_t spanned_us; /* the longest outage that one hold has spanned */
     char causes[CAUSES][200];
     struct latencies acquire, release;
     rl_report *failure; /* of the last error, which was `rc` */
@@ -127,6 +129,15 @@ static void count_error(struct worker *worker, int rc, int64_t now_us)
         eventfd_write(stop_fd, 1); /* the settings are wrong */
 }
 
+/* The servers answer this worker. After an outage, only a handle from before it that still has time left can show an overlap. */
+static void end_outage(struct worker *worker)
+{
+    for (int64_t i = (worker - workers) % flags->names; worker->failing_us && i < flags->clients; i += flags->names)
+        if (workers[i].held && workers[i].granted_us < worker->failing_us && rl_lock_remaining_ms(workers[i].held) > 0)
+            tally.spanned_us = MAX(tally.spanned_us, elapsed_us() - worker->failing_us);
+    worker->failing_us = 0;
+}
+
 /* ---- The clients ---- */
 
 /* Returns false at once if the run is to end. */
@@ -137,8 +148,11 @@ static bool pause_for(int64_t ms)
 
 static void on_event(rl_lock *lock, const rl_event *event, void *worker)
 {
-    if (!lock && event->status == RL_BUSY)
-        ((struct worker *)worker)->failing_us = 0;
+    if (lock || event->status != RL_BUSY)
+        return;
+    pthread_mutex_lock(&mutex);
+    end_outage(worker);
+    pthread_mutex_unlock(&mutex);
 }
 
 /* Acquires, holds and releases. The mutex is locked before and after, but not during any of the three. */
@@ -163,7 +177,8 @@ static int take_turn(struct worker *worker, const rl_request *request, int64_t n
         names[name].granted_us = MAX(names[name].granted_us, ended_us);
         worker->locks++;
     }
-    worker->failing_us = 0;
+    end_outage(worker);
+    worker->granted_us = ended_us;
     worker->held = lock;
     pthread_mutex_unlock(&mutex);
     if (flags->hold_ms)
@@ -277,9 +292,11 @@ static const char *caveat(void)
 {
     if (tally.overlaps || !tally.acquire.count)
         return "";
-    if (flags->hold_ms < DRILL_MS || flags->hold_ms < MIN(tally.outage_us / 1000, flags->ttl_ms))
-        return "The holds were too short to show overlaps in a failover: --hold must be at least 1s, and outlast the outage.";
     bool contended = !flags->shared && flags->clients > flags->names * MAX(flags->permits, 1);
+    bool missed = tally.errors && 2 * tally.spanned_us <= tally.outage_us; /* Workers see one outage with different lengths. */
+    if (flags->hold_ms < DRILL_MS || (contended && missed))
+        return "The holds were too short to show overlaps in a failover: --hold must be at least 1s, and one hold and its lease "
+               "(--ttl) must span the whole outage.";
     return contended ? ""
                      : "No client waited for another, so a failover would show no overlaps: use exclusive locks on fewer --names.";
 }
