@@ -5,7 +5,7 @@ NGINX_SOURCE ?= /usr/share/nginx/src
 
 ngx_http_redlatch_module.so: ngx_http_redlatch_module.c config redlatch/redlatch.c
 	rm -rf build && cp -r $(NGINX_SOURCE) build
-	cd build && ./configure --with-compat --add-dynamic-module=$(CURDIR) && $(MAKE) -f objs/Makefile modules
+	cd build && ./configure --with-compat --with-cc-opt=-DNDEBUG --add-dynamic-module=$(CURDIR) && $(MAKE) -f objs/Makefile modules
 	cp build/objs/$@ $@
 
 clean:

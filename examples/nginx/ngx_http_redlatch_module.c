@@ -5,10 +5,11 @@
 #include <ngx_http.h>
 
 #include "redlatch_async.h"
+#include "redlatch_fault.h"
 
 #include <poll.h>
 
-enum { TTL_MS = 10000, WAIT_MS = 30000 };
+enum { TTL_MS = 10000, WAIT_MS = 30000, MAX_HOLD_MS = 60000 };
 
 struct hold { /* This lives in the request's pool, whose cleanup ends it. */
     ngx_http_request_t *request;
@@ -119,6 +120,7 @@ static ngx_int_t handle(ngx_http_request_t *request)
     wanted.ttl_ms = TTL_MS;
     wanted.wait_ms = RL_FOREVER;
     wanted.renew = 1;
+    wanted.max_hold_ms = MAX_HOLD_MS; /* Otherwise a slow client could keep the lock for ever. */
     wanted.on_event = on_event;
     wanted.event_data = hold;
     if (rl_async_acquire(client, &wanted, on_acquired, hold, &hold->acquiring) != RL_OK) {
@@ -174,6 +176,18 @@ static void *new_text(ngx_conf_t *config)
     return ngx_pcalloc(config->pool, sizeof(ngx_str_t));
 }
 
+/* A mistake has to fail `nginx -t` and the reload, not the new workers. */
+static char *check_urls(ngx_conf_t *config, void *data)
+{
+    ngx_str_t *urls = data;
+    int fault = urls->data ? rl_find_fault((const char *)urls->data, NULL, NULL, NULL) : RL_FAULT_NONE;
+
+    if (fault == RL_FAULT_NONE)
+        return NGX_CONF_OK;
+    ngx_log_error(NGX_LOG_EMERG, config->log, 0, "redlatch_urls: %s", rl_strfault(fault));
+    return NGX_CONF_ERROR;
+}
+
 static char *inherit_name(ngx_conf_t *config, void *parent, void *child)
 {
     if (!((ngx_str_t *)child)->data)
@@ -197,8 +211,11 @@ static ngx_command_t directives[] = {
     {ngx_string("redlatch"), NGX_HTTP_LOC_CONF | NGX_CONF_TAKE1, ngx_conf_set_str_slot, NGX_HTTP_LOC_CONF_OFFSET, 0, NULL},
     ngx_null_command,
 };
-static ngx_http_module_t hooks = {
-    .postconfiguration = add_handler, .create_main_conf = new_text, .create_loc_conf = new_text, .merge_loc_conf = inherit_name};
+static ngx_http_module_t hooks = {.postconfiguration = add_handler,
+                                  .create_main_conf = new_text,
+                                  .init_main_conf = check_urls,
+                                  .create_loc_conf = new_text,
+                                  .merge_loc_conf = inherit_name};
 ngx_module_t ngx_http_redlatch_module = {NGX_MODULE_V1,
                                          .ctx = &hooks,
                                          .commands = directives,

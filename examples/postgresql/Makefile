@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # Builds the extension, with Debian's postgresql-server-dev-all and libhiredis-dev. Copy amalgamation/ of the release archive here as
-# redlatch/, or write it with `packaging/amalgamate.py redlatch`. Then run make install, set redlatch.urls = 'redis://...' in
-# postgresql.conf, and CREATE EXTENSION pg_redlatch.
+# redlatch/, or write it with `packaging/amalgamate.py redlatch`. Then run make install, set redlatch.urls = 'redis://...' and
+# shared_preload_libraries = 'pg_redlatch' in postgresql.conf, restart, and CREATE EXTENSION pg_redlatch.
 MODULE_big = pg_redlatch
 OBJS = pg_redlatch.o redlatch/redlatch.o
 EXTENSION = pg_redlatch

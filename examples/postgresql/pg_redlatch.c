@@ -30,7 +30,7 @@ static rl_lock *lock;
 /* ereport and CHECK_FOR_INTERRUPTS may longjmp, so a callback only looks at the flags. Other events come on the library's thread. */
 static void on_event(rl_lock *unused, const rl_event *event, void *cancel)
 {
-    if (event->kind == RL_EVENT_WAITING && (QueryCancelPending || ProcDiePending))
+    if (event->kind == RL_EVENT_WAITING && InterruptPending && INTERRUPTS_CAN_BE_PROCESSED())
         rl_cancel_set(cancel);
 }
 
@@ -76,12 +76,14 @@ Datum redlatch_xact_lock(PG_FUNCTION_ARGS)
     request.renew = 1;
     request.on_event = on_event;
     request.event_interval_ms = 20;
-    status = rl_cancel_new(client, &request.cancel);
-    request.event_data = request.cancel;
-    if (status == RL_OK)
-        status = rl_acquire_with(client, &request, NULL, &lock);
-    rl_cancel_free(request.cancel);
-    CHECK_FOR_INTERRUPTS();
+    do { /* Some interrupts raise no error, such as that of DROP DATABASE. The wait then begins again, at the end of the queue. */
+        status = rl_cancel_new(client, &request.cancel);
+        request.event_data = request.cancel;
+        if (status == RL_OK)
+            status = rl_acquire_with(client, &request, NULL, &lock);
+        rl_cancel_free(request.cancel);
+        CHECK_FOR_INTERRUPTS();
+    } while (status == RL_CANCELED);
     if (status != RL_OK)
         ereport(ERROR, errmsg("redlatch: %s", rl_last_error()));
     PG_RETURN_VOID();
@@ -89,6 +91,8 @@ Datum redlatch_xact_lock(PG_FUNCTION_ARGS)
 
 void _PG_init(void)
 {
+    if (!process_shared_preload_libraries_in_progress) /* Until it is defined, any role can read the setting, with its password. */
+        ereport(ERROR, errmsg("pg_redlatch must be in shared_preload_libraries"));
     DefineCustomStringVariable("redlatch.urls", "The lock servers, read at a session's first lock.", NULL, &urls, "", PGC_SUSET,
                                GUC_SUPERUSER_ONLY, NULL, NULL, NULL);
     RegisterXactCallback(on_transaction, NULL);

@@ -37,9 +37,11 @@ class Redis(Servers):
             self.command("DEL", f"rl:{name}")
 
 
-def build(example, directory, *arguments):
-    """As the example's Makefile says, with the host's own compiler flags, and without a warning."""
+def build(example, directory, *arguments, edit=("", "")):
+    """As the example's Makefile says, with the host's own compiler flags, and without a warning. `edit` changes its C file."""
     project = Path(shutil.copytree(ROOT / "examples" / example, directory / example))
+    for source in project.glob("*.c"):
+        source.write_text(source.read_text().replace(*edit))
     output(sys.executable, "-B", ROOT / "packaging/amalgamate.py", project / "redlatch")
     done = run("make", "-C", project, *arguments)
     expect(done.returncode == 0 and "warning:" not in done.stderr, f"make: {done.stdout[-2000:]}{done.stderr[-4000:]}")

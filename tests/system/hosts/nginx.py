@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import http.server
+import re
 import shutil
 import signal
 import socket
@@ -12,7 +13,7 @@ import threading
 import time
 from pathlib import Path
 
-from common import PATIENCE_S, Redis, background, build, eventually, expect, expect_equal, ports
+from common import PATIENCE_S, Redis, background, build, eventually, expect, expect_equal, ports, run
 
 PROGRAM = shutil.which("nginx") or "/usr/sbin/nginx"
 NEEDED = (PROGRAM, "/usr/share/nginx/src/configure")
@@ -105,11 +106,17 @@ class Nginx:
 
 
 def checks(directory):
-    project = build("nginx", directory)
+    project = build("nginx", directory, edit=("MAX_HOLD_MS = 60000", "MAX_HOLD_MS = 12000"))
+    expect(b"__assert_fail" not in (project / "ngx_http_redlatch_module.so").read_bytes(), "the module has assertions")
     yield "it builds with nginx's flags"
     with contextlib.ExitStack() as stack:
         nginx = Nginx(stack, project)
         redis, backend = nginx.redis, nginx.backend
+
+        (project / "typo.conf").write_text((project / "test.conf").read_text().replace("redis://", "reids://"))
+        done = run(PROGRAM, "-t", "-p", project, "-c", "typo.conf")
+        expect(done.returncode != 0 and "redlatch_urls: " in done.stderr, f"nginx -t: {done.stderr}")
+        yield "nginx -t finds a mistake in the URLs"
 
         statuses, counter = nginx.load("/free", reloads=0)
         expect(counter < statuses.count(200), "the control has lost no update, so the counter shows nothing")
@@ -130,6 +137,12 @@ def checks(directory):
         backend.leave.set()
         redis.command("DEL", "rl:serial")
         yield "a request whose lock is lost is aborted"
+
+        with socket.create_connection(("127.0.0.1", nginx.port), timeout=PATIENCE_S) as slow:
+            slow.sendall(b"POST /serial/ HTTP/1.0\r\nContent-Length: 2\r\n\r\n.")
+            eventually(lambda: redis.holds("serial"), "the upload's lock")
+            expect_equal([nginx.get("/serial/"), slow.recv(1)], [200, b""], "the answers to a waiter and a stalled upload")
+        yield "a stalled upload is aborted at the longest hold"
 
         holder, waiter = nginx.stay(), nginx.pool.submit(nginx.get, "/serial/")
         redis.await_waiter("serial")
@@ -153,5 +166,5 @@ def checks(directory):
         expect(not nginx.redis.holds("serial"), "the worker has not waited for its release")
         yield "the last worker waits for a slow release"
 
-    alerts = [line for line in nginx.log.read_text().splitlines() if "[error]" not in line and "[notice]" not in line]
+    alerts = [line for line in nginx.log.read_text().splitlines() if not re.search(r"\[(error|notice)]|redlatch_urls: ", line)]
     expect(not alerts, f"nginx has logged: {alerts}")

@@ -29,6 +29,8 @@ class Cluster:
         # extension_destdir is Debian's, for extensions that are not installed in the system.
         settings = {"listen_addresses": "", "unix_socket_directories": self.home, "fsync": "off", "redlatch.urls": url}
         settings |= {"extension_destdir": directory / "installed", "logging_collector": "on", "port": 5432}
+        libraries = next((directory / "installed").rglob("pg_redlatch.so")).parent
+        settings |= {"shared_preload_libraries": "pg_redlatch", "dynamic_library_path": f"{libraries}:$libdir"}
         options = [f"--{name}={value}" for name, value in settings.items()]
         self.server = stack.enter_context(background(*AS_OWNER, BIN / "postgres", "-D", self.home / "data", *options))
         stack.callback(self.server.send_signal, signal.SIGINT)
@@ -72,6 +74,10 @@ def checks(directory):
         cluster = Cluster(stack, directory, redis.url)
         cluster.value("CREATE EXTENSION pg_redlatch", "CREATE TABLE counter AS SELECT 0 AS n")
 
+        done = cluster.psql("CREATE ROLE guest", "SET ROLE guest", "SHOW redlatch.urls")
+        expect("pg_read_all_settings" in done.stderr, f"SHOW: {done.stdout}{done.stderr}")
+        yield "an ordinary role cannot read the URLs"
+
         transactions, counter = cluster.load("")
         expect(counter < transactions, "the control has lost no update, so the counter shows nothing")
         yield f"without the lock, {transactions} transactions count to {counter}"
@@ -82,6 +88,14 @@ def checks(directory):
             took = min(expect_timeout(cluster) for _ in range(5))
         expect(took < 900, f"a timeout of 300 ms took at least {took} ms")  # Without an interval, events are a second apart.
         yield f"a statement_timeout of 300 ms ends a wait after {took:.0f} ms"
+
+        with redis.held_by_another("job"):
+            waiter = pool.submit(cluster.value, LOCK)
+            redis.await_waiter("job")
+            cluster.value("SET statement_timeout = '20s'", "CREATE DATABASE dropped", "DROP DATABASE dropped")
+            expect(not waiter.done(), "the interrupt has ended the wait")
+        waiter.result()
+        yield "a waiter lets DROP DATABASE pass, and then gets the lock"
 
         expect("division by zero" in cluster.psql("BEGIN", LOCK, "SELECT 1 / 0").stderr and not redis.holds("job"), "an error")
         yield "an error releases the lock"
