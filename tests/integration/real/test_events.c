@@ -310,6 +310,29 @@ static void a_flag_ends_a_wait_while_another_thread_drives(void **state)
     rl_client_free(client);
 }
 
+/* The client knows that the lock is contended, so the second thread lines up behind the first and makes no attempt. */
+static void a_thread_in_line_is_told_a_public_status(void **state)
+{
+    struct interval first = {0}, second = {0};
+    rl_client *other = patient(ts_server_url(P1)), *client = hasty(ts_server_url(P1), LONG);
+    rl_lock *holder = taken(other, "job", LONG), *lock;
+
+    (void)state;
+    ts_equal(rl_acquire(client, "job", LONG, 100, &lock), RL_BUSY);
+    ts_server_pause(P1);
+    start_waiting(&first, client);
+    await_events(&first, 1);
+    start_waiting(&second, client);
+    await_events(&second, 1);
+    stop_by_flag(&second);
+    stop_by_flag(&first);
+    ts_server_resume(P1);
+    ts_equal(second.first_status, RL_E_NO_QUORUM);
+    rl_client_free(client);
+    ts_equal(rl_release(holder), RL_OK);
+    rl_client_free(other);
+}
+
 static void await_places(int64_t count)
 {
     for (int64_t end = ts_mono_ms() + SOON; ts_command_int(P1, "ZCARD {rl:job}:queue") < count; ts_sleep_ms(1))
@@ -367,6 +390,7 @@ int main(void)
         REAL_TEST(failures_are_told_while_waiting),
         REAL_TEST(a_flag_ends_a_wait_for_a_silent_server),
         REAL_TEST(a_flag_ends_a_wait_while_another_thread_drives),
+        REAL_TEST(a_thread_in_line_is_told_a_public_status),
         REAL_TEST(the_interval_costs_no_request_and_no_place),
         REAL_TEST(a_wrong_interval_is_refused),
     };
