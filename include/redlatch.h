@@ -244,7 +244,7 @@ typedef struct rl_event {
     int64_t remaining_ms; /* as rl_lock_remaining_ms at this moment */
     int32_t kind;         /* enum rl_event_kind */
     int32_t reason;       /* enum rl_lost_reason: of the loss; in jeopardy, of the loss that threatens */
-    /* Of RL_EVENT_WAITING. Since 0.2. Until the first attempt has ended, which only event_interval_ms shows, status is RL_E_NO_QUORUM, and
+    /* Of RL_EVENT_WAITING. Since 0.2. Until the first attempt has ended, status is RL_E_NO_QUORUM, and
      * the report has RL_NODE_PENDING for each server whose answer is awaited. */
     const rl_report *report; /* what the servers said last, and who holds the lock; until the callback returns */
     int64_t waited_ms;       /* since the call began */
