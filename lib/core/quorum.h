@@ -93,7 +93,7 @@ struct rli_answer {
     bool reserved;          /* a YES to RLI_PLACE: our turn has come, and the lock waits for us */
     bool resent;            /* the answer is to a request sent a second time, after its connection broke */
     bool outdated;          /* a GRACE only because the canary has changed; the new one may allow the lock (R7) */
-    bool explains;          /* a refused attempt: holder_left, holder and the two permits below are set */
+    bool explains;          /* a refused attempt: holder_left, holder and taken are set */
     bool misrouted;         /* an ERROR: the URL is of the wrong kind for this server, a Sentinel or another shard of a cluster */
     uint8_t step;           /* enum rli_connection_step at which a connection has failed; 0 for the request's own failure */
     int sys_errno;          /* of a failure without a reply */
@@ -107,9 +107,10 @@ struct rli_answer {
                                One of a holder list begins with "*<holders> <mode> " */
     size_t holder_len;
     bool has_token;
-    uint16_t permit;        /* with `reserved`: the reserved one. With `explains`: the next free one above ours ... */
-    uint16_t lowest_permit; /* ... and the lowest free one; RL_MAX_PERMITS for none */
+    uint8_t taken_words;    /* the length of `taken`; 0: the server grants no permit now */
+    uint16_t permit;        /* with `reserved`: the reserved one */
     uint32_t name;          /* HELD_BY_OTHER: which of several names is held: 1 + its place; 0: there is one */
+    const int64_t *taken;   /* a bitmap of permits, 32 in each word, valid as text is; those beyond its end are free */
     const char *payload;    /* YES to RLI_LEADER, RLI_FIND and RLI_EDGES: the text of the script, ended by NUL */
     size_t payload_len;
     const char *text; /* the server's words, not ended by NUL, valid during the call that hands over the answer; or NULL */

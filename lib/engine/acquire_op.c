@@ -8,6 +8,8 @@
 #include "os/probe.h"
 #include "proto/answer.h"
 
+#include <errno.h>
+
 /* ---- Before and after each step -------------------------------------------------------------- */
 
 /* A lock that nobody else wants is won without a look at who could keep a queue. */
@@ -206,6 +208,22 @@ RLI_COLD static void compare_servers(struct rli_op *op, uint32_t node)
         }
 }
 
+/* Only a refused permit needs memory for the search. Without it, the refusal counts as that server's failure. */
+RLI_COLD static void prepare_search(struct rli_op *op, struct rli_input *in)
+{
+    static const struct rli_answer no_memory = {
+        .outcome = RL_NODE_UNREACHABLE, .sys_errno = ENOMEM, .sent = RLI_GONE, .at = RLI_GONE, .holder_left = RLI_NEVER};
+    struct rli_permits *permits = &op->machine.acquire.permits;
+
+    if (!permits->count || permits->taken)
+        return;
+    permits->taken = rli_calloc(rli_permits_size(permits, &op->engine->env->terms));
+    if (permits->taken)
+        return;
+    in->answer = &no_memory;
+    rli_op_note(op, in->node, in->answer);
+}
+
 RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_input *in, struct rli_actions *out)
 {
     if (may_need_a_queue(op, in))
@@ -216,6 +234,8 @@ RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_
         op->machine.acquire.attempt.deadline = rli_add(op->machine.acquire.attempt.deadline, op->grace);
     if (in->event == RLI_VOTE && in->answer->outcome == RL_NODE_GRACE)
         compare_servers(op, in->node);
+    if (in->event == RLI_VOTE && in->answer->explains)
+        prepare_search(op, in);
     in->late_answers = op->engine->env->late_answers;
     rli_acquire_step(&op->machine.acquire, now, in, out);
     if (!out->finished || out->status != RL_OK)
@@ -320,6 +340,8 @@ RLI_HOT static void acquire_finish(struct rli_op *op, int status, rli_instant no
     if (op->has_former && !op->conclusive && status == op->machine.acquire.verdict)
         restore_results(op);
     op->engine->acquisitions--;
+    if (op->machine.acquire.permits.taken)
+        rli_free(op->machine.acquire.permits.taken);
     if (op->overdue)
         rli_op_leave_round(op, &op->overdue, false);
     if (op->backlog_entry)

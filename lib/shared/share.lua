@@ -153,23 +153,17 @@ local function is_full(list, own)
   return #list.lines >= MOST_LINES and not find(list, own)
 end
 
--- Returns the lowest permit from `first` on that has no line, and the lowest of all.
-local function free_permits(list, first, own)
-  local lines, taken, lowest = list.lines, {}, 0
-  for i = 1, #lines do taken[tonumber(lines[i].mode) or 'r'] = lines[i].who ~= own end
-  while taken[first] do first = first + 1 end
-  while taken[lowest] do lowest = lowest + 1 end
-  return first, lowest
-end
-
 -- Returns the mode in which a non-exclusive waiter could enter. The search for a permit starts at a hash of its entry: a
 -- permit that is held on the other servers only looks free here, and must not be offered to every waiter.
 local function vacancy(list, entry)
   local permits = permits_of(entry)
   if list.writer or is_full(list) then return end
   if permits == 0 then return 'r' end
-  local permit, lowest = free_permits(list, tonumber(string.sub(redis.sha1hex(entry), 1, 6), 16) % permits)
-  return lowest < permits and tostring(permit < permits and permit or lowest) or nil
+  local lines, taken, start = list.lines, {}, tonumber(string.sub(redis.sha1hex(entry), 1, 6), 16)
+  for i = 1, #lines do taken[tonumber(lines[i].mode) or 'r'] = true end
+  for i = start, start + permits - 1 do
+    if not taken[i % permits] then return tostring(i % permits) end
+  end
 end
 
 -- Returns what has to end first before a waiter without a vacancy can enter.
@@ -260,15 +254,26 @@ local operations = {}
 
 local function refusal(list, mode, line, own, may_move)
   local left, who = describe(list, line)
-  if not may_move or mode == 'r' or list.writer or is_full(list, own) then return {0, left, MOST_LINES, MOST_LINES, who} end
-  local above, lowest = free_permits(list, mode + 1, own)
-  return {0, left, above, lowest, who}
+  if not may_move or mode == 'r' or list.writer or is_full(list, own) then return {0, left, who} end
+  local lines, reply = list.lines, {0, left, 0}
+  for i = 1, #lines do
+    local permit = lines[i].who ~= own and tonumber(lines[i].mode)
+    if permit and permit < MOST_LINES then
+      local bit = permit % 32
+      local word = 3 + (permit - bit) / 32
+      for k = #reply + 1, word do reply[k] = 0 end
+      reply[word] = reply[word] + 2 ^ bit -- no two lines have the same permit (HL3)
+    end
+  end
+  reply[#reply + 1] = who
+  return reply
 end
 
 -- Adds the token's line. entry: the caller's queue entry; "" if it has none; "*" to ignore the queue and reservations.
 -- Returns OK, or with a counter the fencing token; with the canary's key, the proof or {fencing token, proof}.
--- A refusal is {0, ms left, the next free permit above the token's, the lowest free permit, holder}, with 1024 for no permit;
--- or nil for a key of another type. A token that is there already is refused, so that two URLs of one server do not count twice.
+-- A refusal is {0, ms left, bitmap ..., holder}, or nil for a key of another type. The bitmap has the taken permits, 32 in each
+-- number, and is left out if no other permit would be granted either. A token that is there already is refused, so that two
+-- URLs of one server do not count twice.
 function operations.take(token, ms, entry, canary, px, grain)
   local value = redis.pcall('GET', KEYS[1])
   if type(value) == 'table' then return not string.find(value.err, 'WRONGTYPE', 1, true) and value end

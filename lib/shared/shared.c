@@ -144,11 +144,11 @@ static struct rli_answer decode(enum rli_kind kind, const struct rli_reply *repl
     struct rli_answer answer = {.outcome = RL_NODE_HELD_BY_OTHER, .holder_left = RLI_NEVER};
 
     (void)key;
-    if (takes && is_array(reply, 0, 4, 5)) { /* {0, ms left, next free permit, lowest free permit, holder} */
+    if (takes && reply->ints >= 2 && is_array(reply, 0, reply->ints, reply->ints + 1)) { /* {0, ms left, bitmap ..., holder} */
         answer.explains = true;
         answer.holder_left = reply->values[1] >= 0 ? rli_from_ms(reply->values[1]) : RLI_NEVER;
-        answer.permit = permit_from(reply->values[2]);
-        answer.lowest_permit = permit_from(reply->values[3]);
+        answer.taken = reply->values + 2;
+        answer.taken_words = (uint8_t)(reply->ints - 2);
         answer.holder = reply->text_len ? reply->text : NULL;
         answer.holder_len = reply->text_len;
     } else if (kind == RLI_PLACE && is_array(reply, 2, 2, 2)) { /* {2, the reserved permit} */

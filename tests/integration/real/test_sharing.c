@@ -185,6 +185,44 @@ ON_1_AND_3(single_attempts_find_every_permit)
     }
 }
 
+/* Every permit but `vacant` is held on two of the three servers, in turn. */
+static void spread_holders(int permits, int vacant)
+{
+    static char value[64 * RL_MAX_PERMITS];
+
+    for (int server = 0; server < 3; server++) {
+        int length = snprintf(value, sizeof value, "*shared");
+
+        for (int i = 0; i < permits; i++)
+            if (i != vacant && i % 3 != server)
+                length += snprintf(value + length, sizeof value - (size_t)length, "\n%d %d %032x/%d", LONG, i, (unsigned)i, i);
+        ts_set_px(p.at[server], KEY, value, LONG);
+    }
+}
+
+/* SG2: each server takes a third of the permits for free, but the refusals together show which one is, or that none is. */
+static void the_last_permit_takes_few_scripts(void **state)
+{
+    static const int vacant[] = {0, 31, 32, 700, RL_MAX_PERMITS - 1, -1};
+
+    (void)state;
+    for (size_t i = 0; i < 2 * sizeof vacant / sizeof *vacant; i++) {
+        rl_client *client = i % 2 ? connected(3) : polling(p.urls);
+        rl_request request = request_in(RL_MAX_PERMITS, LONG, 0);
+        rl_lock *lock;
+
+        ts_equal(rl_client_check(client, NULL), RL_OK);
+        spread_holders(RL_MAX_PERMITS, vacant[i / 2]);
+        reset_counts();
+        ts_equal(rl_acquire_with(client, &request, NULL, &lock), vacant[i / 2] < 0 ? RL_BUSY : RL_OK);
+        ts_equal(rl_lock_permit(lock), vacant[i / 2]);
+        ts_between(scripts_run(), 2, 3 * 12);
+        rl_lock_free(lock);
+        settle(client);
+        rl_client_free(client);
+    }
+}
+
 /* Fills the list with all lines but the last. */
 static void fill_list(bool permits)
 {
@@ -1254,6 +1292,7 @@ int main(void)
         REAL_TEST(modes_exclude_each_other),
         REAL_TEST(a_majority_admits_no_more_than_the_limit),
         REAL_TEST(single_attempts_find_every_permit),
+        REAL_TEST(the_last_permit_takes_few_scripts),
         REAL_TEST(a_list_has_room_for_1024),
         REAL_TEST(one_server_does_not_vote_twice),
         REAL_TEST(wrong_requests_are_refused),
