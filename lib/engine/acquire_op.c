@@ -441,6 +441,22 @@ const struct rli_result *rli_acquire_op_results(const struct rli_op *op, int sta
     return is_asking_again ? op->results + op->engine->env->terms.nodes : op->results;
 }
 
+/* A release that a responsive server has yet to answer is as good as done, or every refused try-lock would count. After an error,
+ * a server that granted the attempt is not relied on either. */
+bool rli_acquire_op_may_block(const struct rli_op *op, int status)
+{
+    const struct rli_engine *engine = op->engine;
+    const struct rli_terms *terms = &engine->env->terms;
+    const struct rli_ballot *b = rli_acquire_op_ballot(op);
+    uint32_t doubtful = b->failed | (status == RL_BUSY || status == RL_CANCELED ? 0 : b->yes), left = 0;
+
+    for (uint32_t i = 0; i < terms->nodes; i++)
+        if (rli_debts_any(&engine->debts[i]) || engine->debts[i].under_way ||
+            (doubtful & rli_bit(i) && rli_node_owes(rli_route(&engine->voters[i], op->lock))))
+            left |= rli_bit(i);
+    return left && rli_count(left | b->failed) > terms->nodes - terms->quorum;
+}
+
 bool rli_acquire_op_is_voting(const struct rli_op *op)
 {
     return !op->finished && op->machine.acquire.state == RLI_ACQUIRE_VOTING && !op->machine.acquire.attempt.fencing.after_quorum;

@@ -15,6 +15,9 @@ void rli_acquire_op_set_terms(struct rli_op *op, const struct rli_terms *terms);
  * lock, which was told who holds it. */
 const struct rli_result *rli_acquire_op_results(const struct rli_op *op, int status);
 
+/* May an acquisition that ended with this failure have left keys that keep others from a quorum, until releases are delivered (S3.1)? */
+RLI_COLD bool rli_acquire_op_may_block(const struct rli_op *op, int status);
+
 /* Does an attempt await the servers' votes? */
 bool rli_acquire_op_is_voting(const struct rli_op *op);
 
