@@ -416,7 +416,8 @@ RL_API RL_CHECK int rl_acquire_renewed(rl_client *client, const char *name, int6
  * repeated at once, also with wait_ms 0; so a server's restart is no failure. The same goes for an attempt that finds that the servers
  * were vouched for. A server in its grace period (enum rl_trust) counts as busy.
  * The call returns when a quorum has granted the lock. Nodes that are still being connected get it during later calls on the client, or at
- * once if the client has started its thread.
+ * once if the client has started its thread. A call that fails starts that thread if keys that it could not undo may keep others out;
+ * their release is then repeated as rl_release_with describes.
  *
  * request: what to take; borrowed for the call.
  * report: (may be NULL) what each node answered to the attempt that gave the result, on success and failure alike.

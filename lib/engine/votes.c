@@ -228,8 +228,7 @@ static void owe_again(const struct rli_round *round, uint32_t node, const struct
         rli_debts_trouble(debts, now);
     if (lock->adrift & rli_bit(node) && rli_node_ghosts(round->requests[node].route)->blind && !round->again)
         rli_debts_add(debts, lock, rli_add(now, rli_lock_may_last(lock, lock->ttl)), true);
-    else if (answer->outcome == RL_NODE_ERROR && !answer->denied && !answer->cross_slot && lock->touched & rli_bit(node) &&
-             lock->free_by > now)
+    else if (answer->outcome == RL_NODE_ERROR && !answer->cross_slot && lock->touched & rli_bit(node) && lock->free_by > now)
         rli_debts_add(debts, lock, now, round->again);
     if (round->debt)
         rli_debts_ended(debts, answer->outcome != RL_NODE_ERROR, now);
@@ -396,6 +395,8 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
         rli_check_learn(voter, round, reply, now);
     if (round->kind == RLI_VOUCH)
         rli_node_vouched(node, reply);
+    if (answer.denied && request->abandoned && (kind == RLI_SET || kind == RLI_GRANT))
+        round->slots->lock->touched &= ~rli_bit(request->node); /* The attempt has set no key, so its release is not repeated. */
     if (round->kind == RLI_RELEASE)
         owe_again(round, request->node, &answer, now);
     if (answer.outcome == RL_NODE_YES && rli_node_disowns_keys(node) && kind == RLI_RELEASE &&

@@ -856,6 +856,24 @@ static void a_child_leaves_a_pending_release_to_its_parent(void **state)
     ts_proxy_stop(proxy);
 }
 
+static void a_denied_release_is_repeated(void **state)
+{
+    char url[128];
+
+    (void)state;
+    snprintf(url, sizeof url, "redis://app:pw@127.0.0.1:%d", ts_server_port(P1));
+    ts_ok(P1, "ACL SETUSER app on >pw ~* +@all");
+    rl_client *client = patient(url);
+    rl_lock *lock = taken(client, "k", LONG);
+
+    ts_ok(P1, "ACL SETUSER app resetkeys");
+    ts_equal(rl_release(lock), RL_E_AUTH);
+    ts_ok(P1, "ACL SETUSER app allkeys");
+    ts_check(ts_eventually(LONG / 2, is_released, NULL), "the release was not sent again");
+    rl_client_free(client);
+    ts_ok(P1, "ACL DELUSER app");
+}
+
 /* ---- S3.1: so is the release of a failed acquisition ------------------------------------------- */
 
 enum { EXCLUSIVE, SHARED, PERMIT, OWNED, SEVERAL, KINDS };
@@ -980,6 +998,7 @@ int main(void)
         REAL_TEST(without_a_thread_later_calls_deliver_a_release),
         REAL_TEST(a_client_ends_with_a_release_pending),
         REAL_TEST(a_child_leaves_a_pending_release_to_its_parent),
+        REAL_TEST(a_denied_release_is_repeated),
         REAL_TEST(a_failed_acquire_needs_no_further_call),
         REAL_TEST(a_failed_acquire_that_blocks_nobody_starts_no_thread),
     };

@@ -745,7 +745,7 @@ static void the_report_goes_with_the_verdict(void **state)
         }
 }
 
-/* S11.6: a release that a server could not carry out is tried again, at growing distances, while the lease lasts; one that it refuses us is not. */
+/* S11.6: a release that a server could not carry out is tried again, at growing distances, while the lease lasts; also one that it denies us. */
 static void a_release_that_failed_stays_owed(void **state)
 {
     (void)state;
@@ -773,7 +773,23 @@ static void a_release_that_failed_stays_owed(void **state)
     s0->says = "-NOPERM this user has no permissions to run the 'evalsha' command\r\n";
     assert_int_equal(let_go(lock), RL_E_AUTH);
     pass(10000 * MS);
-    expect_log(0, "RELEASE c#3 -NOPERM");
+    expect_log(0, "RELEASE c#3 -NOPERM, RELEASE c#3 -NOPERM"); /* The pause has grown to 800 ms by now. */
+    end();
+}
+
+/* S6.7: the last server's denial comes after the verdict, so it is sent a release, but only one. */
+static void a_denied_attempt_leaves_no_debt(void **state)
+{
+    (void)state;
+    begin_warm(3);
+    for (uint32_t i = 0; i < 3; i++)
+        net.servers[i].says = "-NOPERM this user has no permissions to access one of the keys\r\n";
+    struct rli_op *op = start_acquire("a", 1000, 0);
+
+    pass(10 * MS);
+    assert_int_equal(take(op, NULL), RL_E_AUTH);
+    pass(10000 * MS);
+    expect_log(2, "SET a#1 -NOPERM, RELEASE a#1 -NOPERM");
     end();
 }
 
@@ -1344,6 +1360,7 @@ int main(void)
         cmocka_unit_test(without_random_bytes_nothing_is_taken),
         cmocka_unit_test(the_report_goes_with_the_verdict),
         cmocka_unit_test(a_release_that_failed_stays_owed),
+        cmocka_unit_test(a_denied_attempt_leaves_no_debt),
         cmocka_unit_test(a_restarted_server_costs_no_acquisition),
         cmocka_unit_test(two_restarted_servers_and_one_down_do_not_either),
         cmocka_unit_test(a_server_that_dies_twice_does),
