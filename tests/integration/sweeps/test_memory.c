@@ -91,11 +91,18 @@ static void share(const struct run *run, struct session *session)
     request.ttl_ms = LONG;
     for (int i = 0; i < 2; i++) {
         request.shared = i == 0;
-        request.permits = i == 0 ? 0 : 2;
+        request.permits = i == 0 ? 0 : 1;
         rc = session_acquire_with(session, &request, &locks[held]);
         check_right(run, i == 0 ? "read lock" : "permit", rc);
         ts_check((locks[held] != NULL) == (rc == RL_OK), "a handle with %s", rl_strstatus(rc));
         held += rc == RL_OK;
+    }
+    if (held == 2) { /* A refusal needs memory for the search. */
+        rl_lock *second;
+
+        rc = session_acquire_with(session, &request, &second);
+        ts_check(rc != RL_OK, "allocation %d: the permit has two holders", run->fail_at);
+        check_right(run, "refused permit", rc == RL_BUSY ? RL_OK : rc);
     }
     if (!run->event) {
         rc = rl_find_holders(session->client, 0, "job", 3, &cursor, count_holder, &listed, NULL);
