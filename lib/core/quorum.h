@@ -107,11 +107,11 @@ struct rli_answer {
                                One of a holder list begins with "*<holders> <mode> " */
     size_t holder_len;
     bool has_token;
-    uint8_t taken_words;    /* the length of `taken`; 0: the server grants no permit now */
-    uint16_t permit;        /* with `reserved`: the reserved one */
-    uint32_t name;          /* HELD_BY_OTHER: which of several names is held: 1 + its place; 0: there is one */
-    const int64_t *taken;   /* a bitmap of permits, 32 in each word, valid as text is; those beyond its end are free */
-    const char *payload;    /* YES to RLI_LEADER, RLI_FIND and RLI_EDGES: the text of the script, ended by NUL */
+    uint8_t taken_words;  /* the length of `taken`; 0: the server grants no permit now */
+    uint16_t permit;      /* with `reserved`: the reserved one */
+    uint32_t name;        /* HELD_BY_OTHER: which of several names is held: 1 + its place; 0: there is one */
+    const int64_t *taken; /* a bitmap of permits, 32 in each word, valid as text is; those beyond its end are free */
+    const char *payload;  /* YES to RLI_LEADER, RLI_FIND and RLI_EDGES: the text of the script, ended by NUL */
     size_t payload_len;
     const char *text; /* the server's words, not ended by NUL, valid during the call that hands over the answer; or NULL */
     size_t text_len;
