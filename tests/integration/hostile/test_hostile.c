@@ -843,7 +843,7 @@ static void cut_among_honest_ones(void **state)
     char bytes[512];
     size_t greeting, len = whole_dialogue(bytes, sizeof bytes, &greeting);
     for (size_t cut = 0; cut <= len; cut++) {
-        ts_step script[11];
+        ts_step script[12];
         write_cut(script, bytes, greeting, cut, cut % 2);
         struct trial t = trial_of("cut", script);
         among_others(&t, RL_QUEUE_OFF);
