@@ -695,7 +695,8 @@ RL_API RL_CHECK int rl_fenced_set(rl_client *store, const void *key, size_t key_
  *     the lock service is unavailable: 10.0.0.2:6379 unreachable: connect: Connection refused (check the address ...)
  * Every status but RL_OK sets it, whether a call returns that status or a callback or event is given it (since 0.5). As with errno,
  * read it right after the failure, or first thing in the callback: success does not clear it, and the next failure replaces it. At
- * most 1023 bytes; a longer line ends in "...".
+ * most 1023 bytes; a longer line ends in "...". The end of a list is no failure: an index out of range leaves it alone in
+ * rl_report_node, rl_report_finding, rl_stats_node, rl_stats_group and rl_stats_election.
  *
  * It also says why a lock was lost during the callback of RL_EVENT_LOST, and with an RL_ELECTION_STOP whose reason is
  * RL_STOP_NOT_RENEWED.

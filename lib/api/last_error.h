@@ -3,7 +3,7 @@
  *
  * The code that knows the cause of a failure notes it. The public function then passes its status through rli_conclude, which
  * puts the two together, so a cause never outlives its call. Every status but RL_OK goes this way, exactly once.
- * A call that succeeds touches none of this. */
+ * A call that succeeds touches none of this, nor does one that finds the end of a list. */
 #ifndef RLI_LAST_ERROR_H
 #define RLI_LAST_ERROR_H
 

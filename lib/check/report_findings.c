@@ -35,7 +35,8 @@ int rl_report_finding(const rl_report *report, size_t i, rl_finding *ret_finding
 {
     rl_finding finding = {0};
 
-    if (!report || !ret_finding || !(finding.node = find(report, &i, &finding)))
+    if (!report || !ret_finding)
         return rli_conclude(RL_E_INVALID);
-    return rli_conclude(rli_struct_write(ret_finding, &finding, sizeof finding));
+    finding.node = find(report, &i, &finding);
+    return finding.node ? rli_conclude(rli_struct_write(ret_finding, &finding, sizeof finding)) : RL_E_INVALID;
 }

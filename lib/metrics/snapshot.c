@@ -79,21 +79,25 @@ int rl_stats_get(const rl_stats *stats, rl_stats_values *ret_values)
 
 int rl_stats_node(const rl_stats *stats, size_t i, rl_stats_node_values *ret_values)
 {
-    return rli_conclude(stats && i < stats->nodes && ret_values
-                            ? rli_struct_write(ret_values, &stats->node[i].values, sizeof stats->node[i].values)
-                            : RL_E_INVALID);
+    if (!stats || !ret_values)
+        return rli_conclude(RL_E_INVALID);
+    return i < stats->nodes ? rli_conclude(rli_struct_write(ret_values, &stats->node[i].values, sizeof stats->node[i].values))
+                            : RL_E_INVALID;
 }
 
 int rl_stats_group(const rl_stats *stats, size_t i, rl_stats_group_values *ret_values)
 {
-    return rli_conclude(stats && i < stats->groups && ret_values
-                            ? rli_struct_write(ret_values, &stats->group[i].values, sizeof stats->group[i].values)
-                            : RL_E_INVALID);
+    if (!stats || !ret_values)
+        return rli_conclude(RL_E_INVALID);
+    return i < stats->groups ? rli_conclude(rli_struct_write(ret_values, &stats->group[i].values, sizeof stats->group[i].values))
+                             : RL_E_INVALID;
 }
 
 int rl_stats_election(const rl_stats *stats, size_t i, rl_stats_election_values *ret_values)
 {
-    return rli_conclude(stats && i < stats->elections && ret_values
-                            ? rli_struct_write(ret_values, &stats->election[i].values, sizeof stats->election[i].values)
-                            : RL_E_INVALID);
+    if (!stats || !ret_values)
+        return rli_conclude(RL_E_INVALID);
+    return i < stats->elections
+               ? rli_conclude(rli_struct_write(ret_values, &stats->election[i].values, sizeof stats->election[i].values))
+               : RL_E_INVALID;
 }
