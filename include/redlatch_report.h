@@ -55,7 +55,8 @@ enum rl_hint {
     RL_HINT_NOT_SENTINEL = 23,          /* a Sentinel URL leads to another kind of server */
     RL_HINT_NOT_CLUSTER = 24,           /* a Cluster URL leads to a server that is no full node of a Redis Cluster */
     RL_HINT_CLUSTER_DB = 25,            /* the cluster lacks the URL's database */
-    RL_HINT_ANNOUNCED_PLAIN_PORT = 26   /* a cluster that is reached with TLS announces a port without it */
+    RL_HINT_ANNOUNCED_PLAIN_PORT = 26,  /* a cluster that is reached with TLS announces a port without it */
+    RL_HINT_PROTECTED_MODE = 27         /* the server has no password, and accepts only local clients. Since 0.6 */
 };
 
 typedef struct rl_node_result {

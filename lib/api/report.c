@@ -57,7 +57,10 @@ const char *rl_strhint(int hint)
             "upgrade, or translate the ports with address_map",
         [RL_HINT_NOT_CLUSTER] = "this is no full Redis Cluster node: use redis:// for a server or a managed endpoint, and "
                                 "redis+sentinel:// for a Sentinel",
+        [RL_HINT_PROTECTED_MODE] = "the server accepts only local clients: give it a password and add that to the URL, or set "
+                                   "protected-mode no on a trusted network",
     };
+    _Static_assert(sizeof texts / sizeof *texts <= 32, "a set of hints is a 32-bit mask");
 
     return (size_t)hint < sizeof texts / sizeof *texts ? texts[hint] : "unknown hint";
 }
@@ -255,8 +258,10 @@ static const char *cause_of(const rl_report *report, size_t i)
 
 int rl_report_node(const rl_report *report, size_t i, rl_node_result *ret_result)
 {
-    if (!report || !ret_result || i >= report->count)
+    if (!report || !ret_result)
         return rli_conclude(RL_E_INVALID);
+    if (i >= report->count)
+        return RL_E_INVALID;
 
     rl_node_result result = {
         .node = report->nodes[i].url,

@@ -592,6 +592,17 @@ static const char *end_of_url(struct rli_slice list)
     return gap ? gap : list.from;
 }
 
+/* Does a line break end the item, although what follows can only be the rest of it? */
+static bool is_cut(struct rli_slice item, struct rli_slice rest)
+{
+    struct rli_slice next = rli_text_trim(rest), gap = {rest.from, next.from};
+    const char *at = find(next, '@');
+
+    if (next.from == next.to || (!find(gap, '\n') && !find(gap, '\r')))
+        return false;
+    return strchr(":?&", *next.from) || (at && !find(item, '@') && !find_scheme_end((struct rli_slice){next.from, at}));
+}
+
 /* Without the blanks around it, and the brackets of a JSON, YAML or TOML array. */
 static struct rli_slice unwrap(struct rli_slice list)
 {
@@ -624,6 +635,8 @@ static bool read_list(struct parser *p, struct rli_slice list) /* NOLINT(misc-no
                 return false;
         } else {
             end = end_of_url(list);
+            if (is_cut((struct rli_slice){list.from, end}, (struct rli_slice){end, list.to}))
+                return refuse(p, end, RL_FAULT_URL_LINE_BREAK);
             if (!one_item(p, (struct rli_slice){list.from, end}))
                 return false;
         }

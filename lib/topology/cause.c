@@ -40,7 +40,9 @@ static int hint_of_tls(const struct rli_failure *failure, enum rli_url_kind kind
 
 static int hint_of_login(const struct rli_failure *failure, const struct rli_node *node)
 {
-    if (says(failure, "without any password configured") || says(failure, "no password is set"))
+    if (begins(failure, "DENIED"))
+        return says(failure, "protected mode") ? RL_HINT_PROTECTED_MODE : RL_HINT_NONE;
+    if (begins(failure, "ERR AUTH <password> called without") || begins(failure, "ERR Client sent AUTH"))
         return node->sentinel ? RL_HINT_SENTINEL_PASSWORD : RL_HINT_NO_PASSWORD;
     if (begins(failure, "NOAUTH"))
         return node->sentinel ? RL_HINT_SENTINEL_PASSWORD : RL_HINT_PASSWORD;
@@ -71,13 +73,17 @@ static int hint_of_kind(const struct rli_failure *failure, const struct rli_node
 
 static int hint_of_command(const struct rli_failure *failure)
 {
+    if (begins(failure, "ERR unknown command")) /* First, since it quotes the arguments, which may contain any words. */
+        return RL_HINT_COMMAND;
     if (says(failure, "command called from") && says(failure, "Unknown")) /* Valkey begins it with "ERR Unknown command". */
         return RL_HINT_SCRIPT_COMMAND;
-    if (begins(failure, "ERR unknown command") || begins(failure, "ERR Unknown command"))
+    if (begins(failure, "ERR Unknown command"))
         return RL_HINT_COMMAND;
     if (!begins(failure, "NOPERM") && !says(failure, "The user executing the script") && !says(failure, "ACL failure in script"))
         return RL_HINT_NONE;
-    return says(failure, " access ") && says(failure, " key") ? RL_HINT_ACL_KEYS : RL_HINT_ACL_COMMAND;
+    bool of_key = says(failure, "access a key") || says(failure, "one of the keys") || says(failure, "' key");
+
+    return of_key ? RL_HINT_ACL_KEYS : RL_HINT_ACL_COMMAND;
 }
 
 /* A TLS server closes the connection at the first plain command, sometimes after an alert. A source may have no handshake. */

@@ -50,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         MUST(fault.at <= length && fault.what > 0 &&
              (fault.what <= RL_FAULT_URL_QUERY || fault.what == RL_FAULT_URL_CLUSTER ||
               (fault.what >= RL_FAULT_URL_SEPARATOR && fault.what <= RL_FAULT_URL_SENTINEL) || fault.what == RL_FAULT_URL_HOSTS ||
-              fault.what == RL_FAULT_URL_SENTINELS));
+              fault.what == RL_FAULT_URL_SENTINELS || fault.what == RL_FAULT_URL_LINE_BREAK));
     }
     free(list);
     return 0;
