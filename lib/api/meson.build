@@ -2,6 +2,7 @@
 redlatch_sources += files(
   'async.c',
   'blocking.c',
+  'break.c',
   'client.c',
   'credentials.c',
   'descriptor.c',

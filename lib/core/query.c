@@ -26,7 +26,7 @@ static void judge(struct rli_query *m, struct rli_actions *out)
 
 static void vote(struct rli_query *m, uint32_t node, struct rli_answer answer, struct rli_actions *out)
 {
-    if (m->read && answer.outcome == RL_NODE_YES && !m->read(m, node, &answer))
+    if (m->read && (answer.outcome == RL_NODE_YES || answer.holder) && !m->read(m, node, &answer))
         answer.outcome = RL_NODE_ERROR;
     if (rli_ballot_count(&m->ballot, node, &answer))
         judge(m, out);

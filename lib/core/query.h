@@ -18,7 +18,7 @@ struct rli_query {
     enum rli_kind kind;
     uint32_t nodes; /* the nodes to ask */
     rli_verdict_fn *verdict;
-    /* Optional: reads the payload of a YES into `result`. Returns false if it is malformed, which makes the vote an error. */
+    /* Optional: reads the payload of a YES, or a holder, into `result`. Returns false if it is malformed, which makes the vote an error. */
     bool (*read)(const struct rli_query *query, uint32_t node, const struct rli_answer *answer);
     void *result;
 

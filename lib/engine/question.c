@@ -140,8 +140,8 @@ static struct rli_op *page_new(struct rli_engine *engine, struct spec *spec, con
     spec->verdict = rli_verdict_answered;
     spec->value = (struct rli_name){from, strlen(from)};
     struct rli_op *op = query_new(engine, spec);
-    if (!op)
-        return NULL;
+    if (!op || !found)
+        return op;
     op->machine.query.nodes = rli_bit(found->node);
     op->machine.query.read = rli_query_read_found;
     op->machine.query.result = found;

@@ -26,7 +26,7 @@ struct rli_op *rli_op_new_inspect(struct rli_engine *engine, const void *name, s
 /* Scans found->node for one page of names that match. shard_key: selects the shard; NULL if there is no choice. */
 struct rli_op *rli_op_new_find(struct rli_engine *engine, const char *pattern, const char *shard_key, uint64_t cursor,
                                struct rli_found *found);
-/* Asks found->node for one page of a name's holders, those with ids above the cursor. */
+/* Asks found->node for one page of a name's holders, those with ids above the cursor. found NULL: asks all nodes. */
 struct rli_op *rli_op_new_holders(struct rli_engine *engine, const void *name, size_t name_len, uint64_t cursor,
                                   struct rli_found *found);
 /* Asks one node whether a key that the scan found is a lock: by RLI_INSPECT if it may be a legacy counter, else by RLI_PTTL. */

@@ -14,9 +14,14 @@ ask() {
     redis-cli -s "${SERVER_URLS[$1]#unix://}" "${@:2}"
 }
 
-# refuses WORDS NAME
+# take_away NAME VALUE
+take_away() {
+    "$break_lock" "$(servers_urls)" "$1" "$(ask 0 eval 'return redis.sha1hex(ARGV[1]):sub(1, 16)' 0 "$2")"
+}
+
+# refuses WORDS NAME VALUE
 refuses() {
-    ! "$break_lock" "$(servers_urls)" "$2" 2>error && grep "$1" error
+    ! take_away "$2" "$3" 2>error && grep "$1" error
 }
 
 callers=()
@@ -37,9 +42,9 @@ for server in 1 2; do
     ask "$server" set rl:job "$holder" px 600000
     ask "$server" set rl:foreign somebody px 600000
 done
-"$break_lock" "$(servers_urls)" job | grep -x 'took job away from worker'
+take_away job "$holder"
 [ "$(ask 0 get rl:job) $(ask 1 exists rl:job) $(ask 2 exists rl:job)" = "$stray 0 0" ]
-refuses 'nobody holds it' free
-refuses 'another library' foreign
+refuses 'no such holder' free "$holder"
+refuses 'another library' foreign somebody
 
 "$test_billing"

@@ -239,6 +239,28 @@ static void each_handle_is_told_why_its_lock_was_lost(void **state)
     rl_async_free(async);
 }
 
+static void the_end_of_a_list_is_no_failure(void **state)
+{
+    (void)state;
+    rl_client *client = patient(ts_server_url(P1));
+    rl_report *report = new_report();
+    rl_stats *stats;
+
+    ts_equal(rl_client_check(client, report), RL_OK);
+    ts_equal(rl_stats_new(&stats), RL_OK);
+    ts_equal(rl_client_stats(client, stats), RL_OK);
+    leave_stale_text();
+    ts_equal(rl_report_finding(report, rl_report_finding_count(report), &(rl_finding){.size = sizeof(rl_finding)}), RL_E_INVALID);
+    ts_equal(rl_report_node(report, 1, &(rl_node_result){.size = sizeof(rl_node_result)}), RL_E_INVALID);
+    ts_equal(rl_stats_node(stats, 1, &(rl_stats_node_values){.size = sizeof(size_t)}), RL_E_INVALID);
+    ts_equal(rl_stats_group(stats, 0, &(rl_stats_group_values){.size = sizeof(size_t)}), RL_E_INVALID);
+    ts_equal(rl_stats_election(stats, 0, &(rl_stats_election_values){.size = sizeof(size_t)}), RL_E_INVALID);
+    ts_check(strstr(rl_last_error(), "not a duration"), "%s", rl_last_error());
+    rl_stats_free(stats);
+    rl_report_free(report);
+    rl_client_free(client);
+}
+
 /* ---- Every exported function ----------------------------------------------------------------- */
 
 static void fail_without_a_client(void)
@@ -296,6 +318,8 @@ static void fail_on_a_client(rl_client *client)
     FAILS(rl_lock_import_with(client, &request, "0123456789abcdef0123456789abcdef", 0, NULL, &lock), RL_LOST, "held by another");
     REFUSED(rl_find_locks(client, 0, NULL, NULL, NULL, NULL, NULL), "");
     REFUSED(rl_find_holders(client, 0, "a", 1, NULL, NULL, NULL, NULL), "");
+    FAILS(rl_break(client, "busy", 4, 1, NULL), RL_LOST, "no such holder");
+    REFUSED(rl_break(client, "", 0, 1, NULL), bad_name);
     REFUSED(rl_find_waits(client, "a", 1, NULL, NULL, NULL), "");
     REFUSED(rl_cancel_new(client, NULL), "");
     REFUSED(rl_client_vouch(client, NULL), "RL_TRUST_ALL");
@@ -479,9 +503,13 @@ static void a_missing_thread_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(every_export_with_a_status_says_why),       REAL_TEST(callbacks_say_why_a_lock_is_busy_or_lost),
-        REAL_TEST(callbacks_say_why_the_servers_failed),      REAL_TEST(a_waiting_event_says_why),
-        REAL_TEST(each_handle_is_told_why_its_lock_was_lost), REAL_TEST(a_missing_thread_is_named),
+        REAL_TEST(the_end_of_a_list_is_no_failure),
+        REAL_TEST(every_export_with_a_status_says_why),
+        REAL_TEST(callbacks_say_why_a_lock_is_busy_or_lost),
+        REAL_TEST(callbacks_say_why_the_servers_failed),
+        REAL_TEST(a_waiting_event_says_why),
+        REAL_TEST(each_handle_is_told_why_its_lock_was_lost),
+        REAL_TEST(a_missing_thread_is_named),
     };
     return REAL_RUN("last_error", tests);
 }

@@ -144,6 +144,28 @@ static int inspection(struct scene *scene)
     return RL_OK;
 }
 
+/* The first is not the reader that an inspection shows, so the list is searched. */
+static int breaking(struct scene *scene)
+{
+    rl_request request;
+    rl_lock *locks[2] = {NULL, NULL};
+    int status = RL_OK;
+
+    rl_request_init(&request);
+    request.name = "broken";
+    request.name_len = 6;
+    request.shared = 1;
+    for (int i = 0; i < 2 && !status; i++) {
+        request.ttl_ms = (int64_t)LONG * (i + 1);
+        status = rl_acquire_with(scene->client, &request, NULL, &locks[i]);
+    }
+    for (int i = 0; i < 2; i++) {
+        status = status ? status : rl_break(scene->client, "broken", 6, rl_lock_holder_id(locks[i]), scene->report);
+        rl_lock_free(locks[i]);
+    }
+    return status;
+}
+
 static int election(struct scene *scene)
 {
     rl_election_options options;
@@ -268,8 +290,9 @@ static void measure_each_kind(struct scene *scene, const char *where, size_t lim
     static const struct {
         const char *name;
         call_fn *call;
-    } kinds[] = {{KIND(new_client)},    {KIND(waiting)},    {KIND(fencing)},  {KIND(permit)},      {KIND(owner)},
-                 {KIND(several_names)}, {KIND(inspection)}, {KIND(election)}, {KIND(async_burst)}, {KIND(settings_and_texts)}};
+    } kinds[] = {{KIND(new_client)}, {KIND(waiting)},       {KIND(fencing)},           {KIND(permit)},
+                 {KIND(owner)},      {KIND(several_names)}, {KIND(inspection)},        {KIND(breaking)},
+                 {KIND(election)},   {KIND(async_burst)},   {KIND(settings_and_texts)}};
     size_t most = 0;
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {

@@ -54,6 +54,7 @@ size_of 290 -std=c11 "${without_modules[@]}"
     fail 'the smallest program has parts of features that it does not use'
 echo "ok: without modules the README's program has $bytes bytes of text"
 size_of 390
+! nm demo | grep rl_break || fail 'a program that breaks no lock has rl_break'
 nm demo | grep rli_slot_map >symbols || fail 'the check for parts of features looks for the wrong names'
 echo "ok: with all modules it has $bytes bytes of text"
 

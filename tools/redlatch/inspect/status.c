@@ -441,12 +441,11 @@ static bool choose_holder(rl_client *client, struct look *look, const char *id)
     return strcasecmp(look->holder.id, id) == 0;
 }
 
-/* Returns the exit status. The token is compared again on each server. */
+/* Returns the exit status. The holder is looked up first, for the question. */
 static int take_away(const struct options *options, rl_client *client, rl_report *report)
 {
     const char *name = options->operands[0];
     struct look look;
-    rl_lock *lock;
     int rc = look_at(client, name, strlen(name), report, &look);
 
     if (rc < 0)
@@ -458,9 +457,7 @@ static int take_away(const struct options *options, rl_client *client, rl_report
         return say("%s: not held by %s", name, options->id), EXIT_LOST;
     if (!is_confirmed(options, &look.holder))
         return EXIT_USAGE;
-    rc = rl_lock_import(client, name, strlen(name), look.holder.token, 0, &lock);
-    if (!rc)
-        rc = rl_release_with(lock, 0, report);
+    rc = rl_break(client, name, strlen(name), strtoull(look.holder.id, NULL, 16), report);
     return rc ? say_failure(name, rc, report) : 0;
 }
 
