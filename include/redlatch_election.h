@@ -226,8 +226,9 @@ enum { RL_LEADER_BUFFER = 1152 };
  * name, name_len: as in rl_election_options. buffer: for the value and the label, RL_LEADER_BUFFER bytes. *ret_leader: its size must be set;
  *     written on RL_OK only. report: (may be NULL) what each server said.
  *
- * Returns RL_OK; RL_BUSY: nobody leads, also while readers or permits hold the name; RL_E_NO_QUORUM: too few servers answered, or the
- * lock is changing hands; RL_E_AUTH; RL_E_INVALID; RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most node_timeout_ms. Thread-safe. Since 0.2. */
+ * Returns RL_OK; RL_BUSY: nobody leads, also while readers or permits hold the name; RL_E_NO_QUORUM: too few servers answered, they
+ * are in a grace period, or the lock is changing hands; RL_E_AUTH; RL_E_INVALID; RL_E_NO_MEMORY; RL_E_FORKED.
+ * Blocks for at most node_timeout_ms. Thread-safe. Since 0.2. */
 RL_API RL_CHECK int rl_leader_ask(rl_client *client, const void *name, size_t name_len, void *buffer, rl_leader *ret_leader,
                                   rl_report *report);
 

@@ -536,6 +536,14 @@ static bool adopt_reply(struct rli_node *node, const struct rli_reply *reply, st
     return adopt(node, ret_found, time);
 }
 
+/* Soon, also if the connection is never idle. */
+static void reconnect(struct rli_node *node, rli_instant now)
+{
+    node->conn.misplaced = true;
+    if (!node->conn.leave_by)
+        node->conn.leave_by = rli_add(now, node->env->terms.node_timeout);
+}
+
 RLI_COLD void rli_node_enrolled(struct rli_node *node, const struct rli_reply *reply, rli_instant now)
 {
     struct rli_trusted *trust = &node->trust;
@@ -554,8 +562,15 @@ RLI_COLD void rli_node_enrolled(struct rli_node *node, const struct rli_reply *r
     }
     trust->unborn = is_current(node, &found);
     trust->exposed |= is_new_to_others(node, &found);
-    if (trust->enrolling == RLI_ENROL_LOOK && !trust->canary.length && !trust->blind) /* nothing has changed */
-        return;
+    if (trust->enrolling == RLI_ENROL_LOOK && !trust->blind) {
+        const struct rli_sight *sight = &node->conn.greeting.sight;
+
+        /* One that has come since the handshake, with other ids: only a new connection tells whether they are the server's. */
+        if (!trust->unborn && is_of(&found, "") && !sight->unread && !rli_canary_same_origin(&found, &sight->canary))
+            reconnect(node, now);
+        if (!trust->canary.length || reply->type != RLI_BULK) /* nothing has changed, or nothing was learnt */
+            return;
+    }
     distrust(node);
     trust->unmarked = false;
     if (reply->type != RLI_BULK) /* nothing that it grants counts; what it says to being asked tells why */
@@ -661,14 +676,6 @@ void rli_node_want_proof(struct rli_node *node)
 {
     node->trust.unproved = true;
     rli_node_mark_dirty(node);
-}
-
-/* Soon, also if the connection is never idle. */
-static void reconnect(struct rli_node *node, rli_instant now)
-{
-    node->conn.misplaced = true;
-    if (!node->conn.leave_by)
-        node->conn.leave_by = rli_add(now, node->env->terms.node_timeout);
 }
 
 /* Its clock was put forward, or ours stood still, which looks the same: hence only STRICT makes all clients wait for it. It does so once
@@ -867,4 +874,17 @@ RLI_COLD void rli_node_look_again(struct rli_node *node, enum rli_intent intent,
     } else if (trust->proofs[0].state == RLI_REQUEST_IDLE) {
         rli_node_want_proof(node);
     }
+}
+
+/* A check that is due or under way reads it too, and may have to write it, which a second reading would put off. */
+RLI_COLD void rli_node_look_first(struct rli_node *node, rli_instant now)
+{
+    const struct rli_trusted *trust = &node->trust;
+
+    if (!rli_node_may_enrol(node) || trust->bare || trust->unproved || trust->granted.first || node->waiting.first)
+        return;
+    rli_batch_end(node);
+    if (node->conn.outdated)
+        rli_node_log_in(node, now);
+    learn(node, true, now);
 }

@@ -7,7 +7,6 @@
 
 #include "common/cause.h"
 #include "common/clock.h"
-#include "common/servers.h"
 #include "find.h"
 #include "look.h"
 #include "screen.h"
@@ -23,14 +22,11 @@
 
 enum { PAUSE_MS = 1000, PAGES = 10 /* for each server */, OTHERS = 50, MOST_NAMES = 10000, MOST_ROWS = 200 };
 enum { STEP_MS = 1000 }; /* a step of a refresh begins no further request after this time */
-enum { SURVEYOR_MS = 5000 };
 enum urgency { GONE = -1, CALM, CONTENDED, DEADLOCKED };
 
 struct watch {
     rl_client *client;
     rl_report *report;
-    rl_client *surveyor; /* a later client for the servers' state, or NULL */
-    int64_t surveyor_since;
     const char *pattern;
     struct names names;
     struct pass {
@@ -93,18 +89,6 @@ static void search(struct watch *watch)
     watch->failed = 0;
     watch->capped = capped;
     memset(watch->passes, 0, sizeof watch->passes);
-}
-
-/* A client that takes no lock reads the canary only when it connects, and would miss a flush or a vouch. */
-static rl_client *recent_client(struct watch *watch)
-{
-    if (now_ms() - watch->surveyor_since >= SURVEYOR_MS) {
-        rl_client_free(watch->surveyor);
-        if (servers_second_client(servers_settings(), &watch->surveyor) != RL_OK)
-            watch->surveyor = NULL;
-        watch->surveyor_since = now_ms();
-    }
-    return watch->surveyor ? watch->surveyor : watch->client;
 }
 
 /* Updates the name's rank, and adds its row if there is a table. */
@@ -212,7 +196,7 @@ static bool refresh(struct watch *watch)
     if (!out)
         return false;
     table.longest = width; /* or one name could fill the screen */
-    survey_take(recent_client(watch), watch->report, &survey);
+    survey_take(watch->client, watch->report, &survey);
     print_title(out, &survey, width);
     if (survey.count > lines / 3) /* the locks need room, too */
         table_truncate(&survey.servers, 1 + lines / 3);
@@ -236,7 +220,7 @@ static bool refresh(struct watch *watch)
 
 int watch_locks(rl_client *client, const char *pattern, rl_report *report)
 {
-    struct watch watch = {.client = client, .report = report, .surveyor_since = now_ms(), .pattern = pattern};
+    struct watch watch = {.client = client, .report = report, .pattern = pattern};
     int code = 0;
 
     search(&watch);
@@ -248,7 +232,6 @@ int watch_locks(rl_client *client, const char *pattern, rl_report *report)
     while (!(code = refresh(&watch) ? 0 : EXIT_SYSTEM) && screen_wait(PAUSE_MS))
         search(&watch);
     screen_close();
-    rl_client_free(watch.surveyor);
     names_free(&watch.names);
     if (code)
         say("out of memory");

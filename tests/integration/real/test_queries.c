@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: MIT */
+/* test_queries.c - a client that takes no locks learns of a data loss and of its end, and writes nothing (R3). */
+#include "answers.h"
+#include "real.h"
+
+#include "redlatch_election.h"
+
+static rl_client *trusting(ts_server *server, uint32_t trust)
+{
+    rl_options options = options_with(SOON, 300);
+
+    options.trust = trust;
+    return client_with(ts_server_url(server), &options);
+}
+
+static int ask(rl_client *client)
+{
+    char buffer[RL_LEADER_BUFFER];
+    rl_leader leader = {.size = sizeof leader};
+
+    return rl_leader_ask(client, "job", 3, buffer, &leader, NULL);
+}
+
+static bool shows_grace(rl_client *client)
+{
+    rl_report *report = new_report();
+
+    ts_equal(rl_inspect(client, "job", 3, report), RL_OK);
+    bool in_grace = said(report, 0).grace_elapsed_ms > 0;
+    rl_report_free(report);
+    return in_grace;
+}
+
+static void the_next_query_knows_of_a_flush_and_of_a_vouch(void **state)
+{
+    (void)state;
+    rl_client *holder = trusting(P1, RL_TRUST_AUTO), *asker = trusting(P1, RL_TRUST_AUTO), *inspector = trusting(P1, RL_TRUST_AUTO);
+
+    rl_lock_free(taken(holder, "job", LONG));
+    ts_equal(ask(asker), RL_OK);
+    ts_equal(rl_inspect(inspector, "job", 3, NULL), RL_BUSY);
+    ts_ok(P1, "FLUSHALL");
+    ts_equal(refused(holder, "other", LONG, 0, NULL), RL_BUSY);
+    ts_await_answers(holder);
+    ts_equal(ask(asker), RL_E_NO_QUORUM);
+    assert_true(shows_grace(inspector));
+    ts_equal(rl_client_vouch(holder, NULL), RL_OK);
+    ts_equal(ask(asker), RL_BUSY);
+    assert_false(shows_grace(inspector));
+    rl_client_free(inspector);
+    rl_client_free(asker);
+    rl_client_free(holder);
+}
+
+static void a_query_records_no_loss_even_in_a_client_that_locks(void **state)
+{
+    (void)state;
+    rl_client *client = trusting(P1, RL_TRUST_AUTO);
+
+    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    ts_ok(P1, "FLUSHALL");
+    for (int i = 0; i < 2; i++) {
+        ts_equal(ask(client), RL_E_NO_QUORUM);
+        assert_true(shows_grace(client));
+    }
+    ts_equal(ts_command_int(P1, "DBSIZE"), 0);
+    ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
+    ts_check(ts_wait_present(P1, "rl:redlatch-trust", SOON), "the acquisition has recorded no loss");
+    rl_client_free(client);
+}
+
+static bool nobody_leads(void *client)
+{
+    return ask(client) == RL_BUSY;
+}
+
+/* The connection stays, so only the canary tells that the server has another replication id. */
+static void a_canary_with_other_ids_is_learnt(void **state)
+{
+    (void)state;
+    rl_client *asker = trusting(P1, RL_TRUST_STRICT), *voucher = trusting(P1, RL_TRUST_STRICT);
+
+    ts_equal(rl_client_vouch(voucher, NULL), RL_OK);
+    rl_client_free(voucher);
+    ts_equal(ask(asker), RL_BUSY);
+    ts_ok(P1, "REPLICAOF 127.0.0.1 %d", ts_server_port(P2));
+    ts_ok(P1, "REPLICAOF NO ONE");
+    voucher = trusting(P1, RL_TRUST_STRICT);
+    ts_equal(rl_client_vouch(voucher, NULL), RL_OK);
+    ts_check(ts_eventually(SOON, nobody_leads, asker), "%s", rl_last_error());
+    rl_client_free(voucher);
+    rl_client_free(asker);
+}
+
+static void a_client_that_trusts_all_reads_no_canary(void **state)
+{
+    (void)state;
+    rl_client *client = trusting(P1, RL_TRUST_ALL);
+
+    ts_equal(ask(client), RL_BUSY);
+    ts_equal(ask(client), RL_BUSY);
+    ts_equal(ts_calls(P1, "time"), 0);
+    rl_client_free(client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        REAL_TEST(the_next_query_knows_of_a_flush_and_of_a_vouch),
+        REAL_TEST(a_query_records_no_loss_even_in_a_client_that_locks),
+        REAL_TEST(a_canary_with_other_ids_is_learnt),
+        REAL_TEST(a_client_that_trusts_all_reads_no_canary),
+    };
+    return REAL_RUN("queries", tests);
+}
