@@ -860,7 +860,7 @@ RLI_COLD bool rli_node_proves(struct rli_node *node, const struct rli_proof *pro
     return !rli_node_doubts(node, life, asked);
 }
 
-RLI_COLD void rli_node_look_again(struct rli_node *node, enum rli_intent intent, rli_instant now)
+RLI_COLD void rli_node_look_again(struct rli_node *node, enum rli_intent intent)
 {
     struct rli_trusted *trust = &node->trust;
 
@@ -868,12 +868,8 @@ RLI_COLD void rli_node_look_again(struct rli_node *node, enum rli_intent intent,
         return;
     if (intent > trust->intent)
         trust->intent = intent;
-    if (!intent && !trust->blind) {
-        if (rli_node_may_enrol(node) && !trust->bare)
-            learn(node, true, now);
-    } else if (trust->proofs[0].state == RLI_REQUEST_IDLE) {
+    if ((intent || trust->blind) && trust->proofs[0].state == RLI_REQUEST_IDLE)
         rli_node_want_proof(node);
-    }
 }
 
 /* A check that is due or under way reads it too, and may have to write it, which a second reading would put off. */

@@ -88,7 +88,7 @@ void rli_node_vouched(struct rli_node *node, const struct rli_reply *reply);
 
 void rli_node_want_proof(struct rli_node *node); /* the next flush ends with a check (barrier.h) */
 /* Reads the canary again after a refusal: someone may have vouched, or granted us access. */
-void rli_node_look_again(struct rli_node *node, enum rli_intent intent, rli_instant now);
+void rli_node_look_again(struct rli_node *node, enum rli_intent intent);
 /* Reads the canary ahead of a query, whose answer is then judged by it. Writes nothing (R3). */
 void rli_node_look_first(struct rli_node *node, rli_instant now);
 /* Is it time to try again to read a canary that was denied to us? True starts the next interval. */

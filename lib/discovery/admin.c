@@ -38,7 +38,7 @@ const struct rli_canary *rli_voter_settle(struct rli_voter *voter, const char *k
     if (node->state == RLI_NODE_READY && node->trust.canary.length)
         left = rli_node_settles_in(node, now);
     else if (rli_node_may_enrol(node))
-        rli_node_look_again(node, RLI_INTENT_REPAIR, now);
+        rli_node_look_again(node, RLI_INTENT_REPAIR);
     *ret_again = rli_add(now, rli_min(left, interval));
     *ret_key = node->canary_key;
     return left ? NULL : &node->trust.canary;

@@ -257,6 +257,13 @@ static enum rli_intent intent_of(const struct rli_round *round)
     return rli_kind_is(round->kind, RLI_ACQUIRES) ? RLI_INTENT_ACQUIRE : RLI_INTENT_READ;
 }
 
+/* Does the answer to this query depend on the grace period? Then the canary is read with it, since the client may take no locks (R3). */
+static bool looks_first(const struct rli_round *round, const struct rli_node *route)
+{
+    return (round->kind == RLI_LEADER || round->kind == RLI_INSPECT) && !round->repairs && round->rounds->env->trust &&
+           !rli_node_is_blind(route);
+}
+
 /* The life of the slot's lock, by which other clients measure their grace period. A renewal may ask for less. */
 static rli_span full_life(const struct rli_slot *slot)
 {
@@ -613,7 +620,8 @@ static bool refuses(const struct rli_round *round, uint32_t node, rli_instant no
     }
     if (round->kind == RLI_TOP_UP && lock->e[node] > now) /* it is still ours there, whatever the node forgot */
         return false;
-    return rli_node_distrusts(route, life_of(round), now, ret) && !rli_node_defers(route, intent_of(round), life_of(round), now);
+    return rli_node_distrusts(route, life_of(round), now, ret) && !looks_first(round, route) &&
+           !rli_node_defers(route, intent_of(round), life_of(round), now);
 }
 
 struct rli_answer rli_round_refusal(const struct rli_round *round, uint32_t node, rli_instant now)
@@ -667,6 +675,8 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         round->requests[i].route = new_route(round, i);
         if (!refuses(round, i, now, &why)) {
             struct rli_request *request = open_request(round, i, &common);
+            if (looks_first(round, request->route))
+                rli_node_look_first(request->route, now);
             if (rli_node_send(request->route, request, size && alike & rli_bit(i) ? buffers->formatted : NULL, size, now)) {
                 round->waits |= request->state == RLI_REQUEST_WAITING;
                 continue;
@@ -681,7 +691,7 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
         if (rli_node_out_of_reach(route_of(round, i), now))
             rli_voter_refresh(&rounds->voters[i], true, now);
         if (why.outcome == RL_NODE_GRACE || why.outcome == RL_NODE_ERROR)
-            rli_node_look_again(route_of(round, i), intent_of(round), now);
+            rli_node_look_again(route_of(round, i), intent_of(round));
     }
     if (size)
         buffers->formatted_in_use = false;

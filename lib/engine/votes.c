@@ -377,6 +377,8 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
     }
     if (!request->proves || !decode_proved(kind, reply, &proof, &answer))
         answer = decode(round, request->node, reply, &values);
+    if (round->kind == RLI_LEADER && answer.outcome == RL_NODE_YES) /* The canary may have changed since it was sent. */
+        (void)rli_node_distrusts(node, request->life, now, &answer);
     if (send_plainly(request, &answer, now))
         return;
     answer.sent = request->sent;
