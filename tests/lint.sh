@@ -77,7 +77,7 @@ lint_module() {
         fi
         headers=("$work"/nginx/{objs,src/{core,event,event/modules,os/unix,http,http/modules,http/v2}})
     fi
-    clang-tidy --quiet --checks=-misc-unused-parameters,-bugprone-reserved-identifier,-cert-dcl37-c,-cert-dcl51-cpp \
+    clang-tidy --quiet --checks=-misc-unused-parameters,-bugprone-reserved-identifier \
         --line-filter="[{\"name\":\"$1\"}]" "$1" -- "${flags[@]}" "${headers[@]/#/-isystem}"
 }
 
