@@ -75,8 +75,8 @@ typedef void rl_wait_cb(const rl_wait *wait, void *user_data);
 RL_API RL_CHECK int rl_find_waits(rl_client *client, const void *name, size_t name_len, rl_wait_cb *found, void *user_data,
                                   rl_report *report);
 
-/* Takes a lock, read lock or permit away from one holder, and wakes the next waiter. Other holders, also later ones, are left alone. Of a
- * lock on several names it frees this name only.
+/* Takes a lock away from one holder. This works for a read lock or permit too, and wakes the next waiter. Other holders, also later ones,
+ * are left alone. Of a lock on several names it frees this name only.
  *
  * This is dangerous: the holder learns of it only at its next renewal, extension or release, and until then works beside the next
  * holder. No lock-delay applies. Break a lock only if its holder is known to have stopped, or if the resource checks fencing tokens.
@@ -86,9 +86,9 @@ RL_API RL_CHECK int rl_find_waits(rl_client *client, const void *name, size_t na
  *
  * Returns RL_OK; RL_LOST: a quorum says that this holder is not there, which servers that have lost their data say too;
  * RL_E_NO_QUORUM, RL_E_AUTH: too few nodes answered, or they refused: it needs the rights of rl_inspect and rl_release, and a release that
- * was begun is repeated as for rl_release, so the lock may still be broken; RL_E_INVALID (NULL, a wrong name, the holder is another
- * library's); RL_E_UNSUPPORTED (readers or permits hold the name, and RL_WITH_SHARED is 0); RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most
- * three times node_timeout_ms. Thread-safe. Since 0.6. */
+ * was begun is repeated as for rl_release, so the lock may still be broken; RL_E_INVALID (NULL, a wrong name, the stored value is no
+ * redlatch token; another library's 32 hex digits pass for one); RL_E_UNSUPPORTED (readers or permits hold the name, and RL_WITH_SHARED
+ * is 0); RL_E_NO_MEMORY; RL_E_FORKED. Blocks for at most three times node_timeout_ms. Thread-safe. Since 0.6. */
 RL_API RL_CHECK int rl_break(rl_client *client, const void *name, size_t name_len, uint64_t holder_id, rl_report *report);
 
 #ifdef __cplusplus

@@ -31,7 +31,7 @@ static bool find_token(const struct rli_query *query, uint32_t node, const struc
     const char *token = at + id_len, *end = text.text + text.length, *line_end = memchr(token, '\n', (size_t)(end - token));
     size_t length = (size_t)((line_end ? line_end : end) - token);
 
-    if (at == text.text && !length)
+    if (at == text.text && (!length || length >= sizeof search->token))
         search->foreign |= rli_bit(node);
     else if (length < sizeof search->token && rli_digest(token, length) == search->id)
         snprintf(search->token, sizeof search->token, "%.*s", (int)length, token);

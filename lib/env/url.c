@@ -600,7 +600,7 @@ static bool is_cut(struct rli_slice item, struct rli_slice rest)
 
     if (next.from == next.to || (!find(gap, '\n') && !find(gap, '\r')))
         return false;
-    return strchr(":?&", *next.from) || (at && !find(item, '@') && !find_scheme_end((struct rli_slice){next.from, at}));
+    return strchr(":?&@", *next.from) || (at && !find(item, '@') && !find_scheme_end((struct rli_slice){next.from, at}));
 }
 
 /* Without the blanks around it, and the brackets of a JSON, YAML or TOML array. */

@@ -97,6 +97,11 @@ static void the_lock_of_another_library_stays(void **state)
     ts_equal(break_id(client, id_of(foreign)), RL_E_INVALID);
     ts_check(strstr(rl_last_error(), "another library"), "%s", rl_last_error());
     assert_true(value_has(P1, foreign));
+
+    char begins_like_a_token[160];
+    snprintf(begins_like_a_token, sizeof begins_like_a_token, "%032d:%0120d", 1, 2);
+    ts_set_px(P1, KEY, begins_like_a_token, LONG);
+    ts_equal(break_id(client, id_of(begins_like_a_token)), RL_E_INVALID);
     rl_client_free(client);
 }
 

@@ -157,6 +157,7 @@ static void ambiguous_urls_are_refused(void **state)
         {"unix:///a|unix:///b", RL_FAULT_URL_SEPARATOR},
         {"redis://:p@a\nu:p@b", RL_FAULT_URL_NO_SCHEME},
         {"redis://:secret\n@a", RL_FAULT_URL_LINE_BREAK},
+        {"redis://:p@ss\n@a", RL_FAULT_URL_LINE_BREAK},
         {"redis://u:1234\r\n@a", RL_FAULT_URL_LINE_BREAK},
         {"redis://u\n:secret@a", RL_FAULT_URL_LINE_BREAK},
         {"redis://:wrapped\nbase64\ntext==\n@a", RL_FAULT_URL_LINE_BREAK},

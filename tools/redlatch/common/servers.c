@@ -307,6 +307,7 @@ static int new_client(const struct options *options, rl_client **ret_client)
         say("%s: a URL's query weakens certificate verification, which contradicts --verify full", settings.source);
         return EXIT_CONFIG;
     }
+    *ret_client = NULL;
     int rc = rl_client_new(settings.urls, &settings.options, ret_client, &at);
 
     if (rc == RL_OK && (rc = rl_client_log(*ret_client, RL_MAX_NODES, RL_LOG_UNLISTED_SENTINELS)) == RL_OK)
