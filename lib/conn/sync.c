@@ -69,10 +69,10 @@ bool rli_sync_answered(struct rli_node *node, const struct rli_request *sync, co
 
     if (!in_step && !retries && reply->type != RLI_ERROR)
         return false;
-    if (retries) {
+    if (retries)
         node->conn.sync_by = sync->whole_script ? RLI_SYNC_BY_TIME : RLI_SYNC_BY_SCRIPT;
+    if (retries || sync->fence + 1 == node->conn.syncs_sent) /* No sync under way will serve. */
         node->conn.synced_to = 0;
-    }
     rli_queue_take(&held, &node->unsynced);
     for (struct rli_request *request; (request = rli_queue_pop(&held));) {
         if (node->conn.to_sync == request)

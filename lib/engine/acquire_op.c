@@ -441,14 +441,14 @@ const struct rli_result *rli_acquire_op_results(const struct rli_op *op, int sta
     return is_asking_again ? op->results + op->engine->env->terms.nodes : op->results;
 }
 
-/* A release that a responsive server has yet to answer is as good as done, or every refused try-lock would count. After an error,
- * a server that granted the attempt is not relied on either. */
+/* A release that a responsive server has yet to answer is as good as done, or every refused try-lock would count. After any other
+ * result, a server that granted the attempt or has not answered it is not relied on either. */
 bool rli_acquire_op_may_block(const struct rli_op *op, int status)
 {
     const struct rli_engine *engine = op->engine;
     const struct rli_terms *terms = &engine->env->terms;
     const struct rli_ballot *b = rli_acquire_op_ballot(op);
-    uint32_t doubtful = b->failed | (status == RL_BUSY || status == RL_CANCELED ? 0 : b->yes), left = 0;
+    uint32_t doubtful = b->failed | (status == RL_BUSY ? 0 : b->yes | b->open), left = 0;
 
     for (uint32_t i = 0; i < terms->nodes; i++)
         if (rli_debts_any(&engine->debts[i]) || engine->debts[i].under_way ||

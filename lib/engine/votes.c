@@ -427,8 +427,8 @@ RLI_HOT static void answered(struct rli_request *request, const struct rli_reply
         rli_check_learn(voter, round, reply, now);
     if (round->kind == RLI_VOUCH)
         rli_node_vouched(node, reply);
-    if (answer.denied && request->abandoned && (kind == RLI_SET || kind == RLI_GRANT))
-        round->slots->lock->touched &= ~rli_bit(request->node); /* The attempt has set no key, so its release is not repeated. */
+    if (answer.denied && (kind == RLI_SET || kind == RLI_GRANT)) /* It has set no key, so its release is not repeated. */
+        round->slots->lock->touched &= ~rli_bit(request->node) | lock->adrift | round->slots->topped;
     if (round->kind == RLI_RELEASE)
         owe_again(round, request->node, &answer, now);
     if (answer.outcome == RL_NODE_YES && rli_node_disowns_keys(node) && kind == RLI_RELEASE &&

@@ -54,6 +54,7 @@ struct server {
     int infos;                   /* how often it was asked for that, or its run */
     rli_span ahead;              /* of its clock */
     bool hides_canary;           /* the user may not read that key */
+    bool redirects_canary;       /* it is a cluster node, and that key's slot is elsewhere */
     bool hides_clock;            /* it answers TIME with an error */
     bool forgets;                /* it is flushed after the next SET */
     int renewals, renewed;       /* calls that renewed; the locks that they were about */
@@ -463,8 +464,8 @@ static inline void serve_canary(struct server *s, struct conn *c, const ts_words
     k = find_key(s, name, strlen(name), false);
     if (!enrols || w->count > 4) /* the script is not logged when it only reads */
         server_log(s, "%s%s", s->logged ? ", " : "", enrols ? "ENROL" : k ? "CANARY" : "NO CANARY");
-    if (s->hides_canary) {
-        answer(c, "-NOPERM No permissions to access a key\r\n");
+    if (s->hides_canary || s->redirects_canary) {
+        answer(c, s->hides_canary ? "-NOPERM No permissions to access a key\r\n" : "-MOVED 1 127.0.0.1:7000\r\n");
         return;
     }
     if (enrols && w->count > 4 && (w->word[4][0] == '*' || (k ? is_key_of(k, w->word[4], w->len[4]) : !w->len[4]))) {

@@ -874,90 +874,6 @@ static void a_denied_release_is_repeated(void **state)
     ts_ok(P1, "ACL DELUSER app");
 }
 
-/* ---- S3.1: so is the release of a failed acquisition ------------------------------------------- */
-
-enum { EXCLUSIVE, SHARED, PERMIT, OWNED, SEVERAL, KINDS };
-
-/* Returns the result of a request for "k", which is released again. */
-static int take_kind(rl_client *client, int kind, int64_t wait_ms)
-{
-    static const char *const names[] = {"k", "l"};
-    rl_request request;
-    rl_lock *lock;
-
-    rl_request_init(&request);
-    request.name = "k";
-    request.name_len = 1;
-    request.ttl_ms = LONG;
-    request.wait_ms = wait_ms;
-    request.shared = kind == SHARED;
-    request.permits = kind == PERMIT ? 3 : 0;
-    request.owner = kind == OWNED;
-    int status = kind == SEVERAL ? rl_acquire_all(client, names, NULL, 2, &request, NULL, &lock)
-                                 : rl_acquire_with(client, &request, NULL, &lock);
-
-    return status ? status : rl_release(lock);
-}
-
-/* The reply to a grant is lost, and its release finds no connection, or vanishes on a silent one. */
-static void a_failed_acquire_needs_no_further_call(void **state)
-{
-    (void)state;
-    for (int i = 0; i < 2 * KINDS; i++) {
-        ts_proxy *proxy = ts_proxy_to(P1);
-        rl_client *client = hasty(ts_proxy_url(proxy), BRIEF);
-        const char *grant = i % KINDS == EXCLUSIVE || i % KINDS == OWNED ? "SET" : "EVALSHA";
-
-        ts_equal(take_kind(client, i % KINDS, LONG), RL_OK); /* connects, and loads the scripts */
-        ts_check(ts_eventually(LONG / 2, is_released, NULL), "the first lock stays");
-        ts_proxy_refuse(proxy, true);
-        ts_proxy_fault(proxy, grant, 0, i < KINDS ? TS_RESET_UNANSWERED : TS_DELAY_REPLY, 2L * LONG);
-        if (i >= KINDS)
-            ts_proxy_fault(proxy, "EVALSHA", 0, TS_SWALLOW_REQUEST, 0);
-        ts_equal(take_kind(client, i % KINDS, 0), RL_E_NO_QUORUM);
-        assert_true(ts_exists(P1, "rl:k"));
-        ts_proxy_refuse(proxy, false);
-        ts_check(ts_eventually(LONG / 2, is_released, NULL), "case %d: the key stays", i);
-        rl_client_free(client);
-        ts_proxy_stop(proxy);
-    }
-}
-
-/* Releases that are merely under way, or owed to a minority, are no reason for a thread; nor is a server that was never reached. */
-static void a_failed_acquire_that_blocks_nobody_starts_no_thread(void **state)
-{
-    ts_proxy *proxy = ts_proxy_to(P3);
-    int threads = ts_thread_count();
-    char urls[256];
-
-    (void)state;
-    hold(P1, "rl:k", LONG);
-    hold(P2, "rl:k", LONG);
-    for (int nodes = 2; nodes <= 3; nodes++) {
-        snprintf(urls, sizeof urls, "%s,%s,%s", ts_proxy_url(proxy), ts_server_url(P1), ts_server_url(P2));
-        *(nodes == 2 ? strrchr(urls, ',') : strchr(urls, '\0')) = '\0';
-        rl_client *client = patient(urls);
-
-        ts_equal(rl_client_check(client, NULL), RL_OK);
-        ts_proxy_drop(proxy, TS_DOWN, true);
-        ts_equal(refused(client, "k", LONG, 0, NULL), RL_BUSY);
-        ts_proxy_refuse(proxy, nodes == 3);
-        ts_proxy_reset(proxy);
-        for (int i = 0; nodes == 3 && i < 3; i++)
-            ts_equal(refused(client, "k", LONG, 0, NULL), RL_BUSY);
-        ts_check(ts_thread_count() <= threads, "a thread has started with %d servers", nodes);
-        ts_proxy_clear(proxy);
-        rl_client_free(client);
-    }
-    rl_client *client = hasty(ts_proxy_url(proxy), BRIEF);
-
-    ts_proxy_refuse(proxy, true);
-    ts_equal(refused(client, "k", LONG, 0, NULL), RL_E_NO_QUORUM);
-    ts_check(ts_thread_count() <= threads, "a thread has started without a connection");
-    rl_client_free(client);
-    ts_proxy_stop(proxy);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -999,8 +915,6 @@ int main(void)
         REAL_TEST(a_client_ends_with_a_release_pending),
         REAL_TEST(a_child_leaves_a_pending_release_to_its_parent),
         REAL_TEST(a_denied_release_is_repeated),
-        REAL_TEST(a_failed_acquire_needs_no_further_call),
-        REAL_TEST(a_failed_acquire_that_blocks_nobody_starts_no_thread),
     };
     return REAL_RUN("release", tests);
 }

@@ -793,6 +793,17 @@ static void a_denied_attempt_leaves_no_debt(void **state)
     end();
 }
 
+static void a_denying_minority_is_owed_nothing(void **state)
+{
+    (void)state;
+    begin_warm(3);
+    net.servers[0].says = "-NOPERM this user has no permissions to access one of the keys\r\n";
+    assert_int_equal(let_go(hold("a", 1000)), RL_OK);
+    pass(10000 * MS);
+    expect_log(0, "SET a#1 -NOPERM, RELEASE a#1 -NOPERM");
+    end();
+}
+
 /* ---- Dead connections --------------------------------------------------------------------------------------------------------------------------- */
 
 /* Case A14: a server that was restarted while we were idle costs no acquisition, N = 1 and wait 0 included. */
@@ -1361,6 +1372,7 @@ int main(void)
         cmocka_unit_test(the_report_goes_with_the_verdict),
         cmocka_unit_test(a_release_that_failed_stays_owed),
         cmocka_unit_test(a_denied_attempt_leaves_no_debt),
+        cmocka_unit_test(a_denying_minority_is_owed_nothing),
         cmocka_unit_test(a_restarted_server_costs_no_acquisition),
         cmocka_unit_test(two_restarted_servers_and_one_down_do_not_either),
         cmocka_unit_test(a_server_that_dies_twice_does),

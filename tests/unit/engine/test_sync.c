@@ -178,6 +178,31 @@ static void more_writes_than_syncs(void **state)
     end();
 }
 
+/* The sync for the request that trusts the server is answered before the other one turns out to need it. */
+static void a_redirected_check_needs_a_later_sync(void **state)
+{
+    rl_options options = test_options();
+    rl_request request;
+    rl_lock *lock;
+    (void)state;
+
+    options.trust = RL_TRUST_AUTO;
+    begin_with(1, &options);
+    SERVER->redirects_canary = true;
+    rl_request_init(&request);
+    request.ttl_ms = TTL;
+    lock = rli_lock_new(&net.client->env, "b", 1, NULL, net.client->env.fence, 0);
+    lock->trusts_all = true;
+    struct rli_op *ops[] = {start_acquire("a", TTL, 0), start(rli_op_new_acquire(&net.client->engine, lock, &request))};
+    rli_lock_unref(lock);
+    settle();
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(take(ops[i], &lock), RL_OK);
+        drop(lock);
+    }
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -187,6 +212,7 @@ int main(void)
         cmocka_unit_test(an_extension_needs_its_own_token),
         cmocka_unit_test(a_fencing_token_is_not_taken_from_another_reply),
         cmocka_unit_test(more_writes_than_syncs),
+        cmocka_unit_test(a_redirected_check_needs_a_later_sync),
     };
 
     return cmocka_run_group_tests_name("sync", tests, NULL, NULL);
