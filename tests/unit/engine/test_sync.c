@@ -197,7 +197,7 @@ static void a_redirected_check_needs_a_later_sync(void **state)
     rli_lock_unref(lock);
     settle();
     for (int i = 0; i < 2; i++) {
-        assert_int_equal(take(ops[i], &lock), RL_OK);
+        assert_true(ops[i] && take(ops[i], &lock) == RL_OK);
         drop(lock);
     }
     end();
