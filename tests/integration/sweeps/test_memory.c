@@ -97,7 +97,8 @@ static void share(const struct run *run, struct session *session)
         ts_check((locks[held] != NULL) == (rc == RL_OK), "a handle with %s", rl_strstatus(rc));
         held += rc == RL_OK;
     }
-    if (held == 2) { /* A refusal needs memory for the search. */
+    /* A refusal needs memory for the search. On several servers it also leaves the queue, or else keeps its place for reserve_ms. */
+    if (held == 2 && run->nodes == 1) {
         rl_lock *second;
 
         rc = session_acquire_with(session, &request, &second);
