@@ -4,7 +4,7 @@
 
 #include <pthread.h>
 
-enum { BRIEF = 250 };
+enum { BRIEF = 250 /* ms: a node timeout */, LASTING = 20 * LONG /* ms: a lease that outlasts any wait on a busy machine */ };
 
 static bool is_released(void *unused)
 {
@@ -24,7 +24,7 @@ static int take_kind(rl_client *client, int kind, int64_t wait_ms)
     rl_request_init(&request);
     request.name = "k";
     request.name_len = 1;
-    request.ttl_ms = LONG;
+    request.ttl_ms = LASTING;
     request.wait_ms = wait_ms;
     request.shared = kind == SHARED;
     request.permits = kind == PERMIT ? 3 : 0;
@@ -120,7 +120,7 @@ static void a_canceled_acquire_needs_no_further_call(void **state)
     rl_request_init(&request);
     request.name = "k";
     request.name_len = 1;
-    request.ttl_ms = LONG;
+    request.ttl_ms = LASTING;
     ts_equal(rl_cancel_new(client, &request.cancel), RL_OK);
     ts_proxy_fault(proxy, "SET", 0, TS_DELAY_REPLY, 2L * LONG);
     ts_proxy_fault(proxy, "EVALSHA", 0, TS_SWALLOW_REQUEST, 0);

@@ -721,7 +721,7 @@ static void a_release_is_repeated_within_the_call(void **state)
     ts_proxy_stop(proxy);
 }
 
-enum { BRIEF = 250 /* ms: a node timeout */ };
+enum { BRIEF = 250 /* ms: a node timeout */, LASTING = 20 * LONG /* ms: a lease that outlasts any wait on a busy machine */ };
 enum trouble { REFUSED, READ_ONLY, SILENT, TROUBLES };
 
 /* Returns a client whose release of "k" has failed, and will until the proxy is cleared. */
@@ -864,7 +864,7 @@ static void a_denied_release_is_repeated(void **state)
     snprintf(url, sizeof url, "redis://app:pw@127.0.0.1:%d", ts_server_port(P1));
     ts_ok(P1, "ACL SETUSER app on >pw ~* +@all");
     rl_client *client = patient(url);
-    rl_lock *lock = taken(client, "k", LONG);
+    rl_lock *lock = taken(client, "k", LASTING);
 
     ts_ok(P1, "ACL SETUSER app resetkeys");
     ts_equal(rl_release(lock), RL_E_AUTH);
