@@ -1071,10 +1071,12 @@ void server_restart(int server, int64_t down)
     world_at(world_now + down, start_again, (void *)(intptr_t)server);
     if (nature.topologies) /* sim_topology.c decides when data is lost */
         return;
-    if (nature.trust != RL_TRUST_ALL && one_in(2))
+    if (nature.forgetful && nature.trust != RL_TRUST_ALL && one_in(2)) {
+        note("server %d goes back to its snapshot", server);
         keys_copy(&s->keys, &s->saved);
-    else if (nature.forgetful || server <= nature.forgetters)
+    } else if (nature.forgetful || server <= nature.forgetters) {
         keys_clear(&s->keys);
+    }
 }
 
 /* Beside a lock, but no leader's record. */
