@@ -781,8 +781,9 @@ static void shift_replies(int conn, const char *what)
 }
 
 /* Something is wrong with the server, or with what it is. True: the command was not carried out. */
-static bool misbehaves(int conn, const char *what)
+static bool misbehaves(int conn, char **argv)
 {
+    const char *what = argv[0];
     static const char *const errors[] = {
         "-OOM command not allowed when used memory > 'maxmemory'.\r\n",
         "-LOADING Redis is loading the dataset in memory\r\n",
@@ -813,7 +814,11 @@ static bool misbehaves(int conn, const char *what)
     if (nature.topologies && strcmp(what, "INFO") == 0) /* a client takes that for a missing right, and reports RL_E_AUTH */
         return false;
     peers[conn].garbled = true;
-    say(conn, errors[between(0, ERRORS - 1)]);
+    int64_t error = between(0, ERRORS - 1);
+    int keys = strncmp(what, "EVAL", 4) == 0 ? atoi(argv[2]) : 0;
+
+    /* To a batch of five, the last one would be a lie that no client can tell from the truth. */
+    say(conn, errors[error - (error == ERRORS - 1 && (keys == 5 || keys == 10))]);
     return true;
 }
 
@@ -856,7 +861,7 @@ static void command(int conn, int argc, char **argv)
     struct server *server = &servers[number];
 
     note_command(number, conn, argc, argv);
-    if (misbehaves(conn, argv[0]) || topology_answers(conn, argc, argv) || redirects(conn, argc, argv))
+    if (misbehaves(conn, argv) || topology_answers(conn, argc, argv) || redirects(conn, argc, argv))
         return;
     if (strcmp(argv[0], "EVAL") == 0 && strcmp(argv[1], "return 'redlatch-sync:'..ARGV[1]") == 0) {
         char text[48];

@@ -117,9 +117,12 @@ static void the_demotion_comes_before_the_pause_ends(void **state)
     ts_in_time(!strstr(output, "warning"), "%s", output);
 }
 
-static bool has_denied_replicaof(void *member)
+/* The steps of a handover try it up to four times without repeating it. An entry of the log begins with its count. */
+static bool has_denied_replicaof_often(void *member)
 {
-    return strstr(ts_ok(member, "ACL LOG"), "replicaof");
+    const redisReply *log = ts_reply(member, "ACL LOG 1");
+
+    return log->elements && log->element[0]->element[1]->integer > 4;
 }
 
 static void a_failed_demotion_is_repeated(void **state)
@@ -131,7 +134,7 @@ static void a_failed_demotion_is_repeated(void **state)
     struct tool tool = start_handover("--");
     await_step(&tool, was_paused, primary);
     ts_ok(primary, "ACL SETUSER default -replicaof");
-    ts_in_time(ts_eventually(SOON, has_denied_replicaof, primary), "the permission was taken too late");
+    ts_in_time(ts_eventually(SOON, has_denied_replicaof_often, primary), "not repeated, or the permission was taken too late");
     ts_ok(primary, "ACL SETUSER default +replicaof");
     await_end(&tool);
     expect_nothing_lost(0);
