@@ -308,7 +308,7 @@ static void renewed_together(void **state)
     }
 }
 
-/* Handles that are due together cannot share a call, so each renewal that is counted has reached both keys. */
+/* Handles that are due together cannot share a call, so no renewal fails, and each has reached both keys. */
 static void many_are_renewed_each_by_itself(void **state)
 {
     enum { HANDLES = 32 };
@@ -329,6 +329,7 @@ static void many_are_renewed_each_by_itself(void **state)
         renewals = (int64_t)stats_of(client).renewals[RL_RESULT_OK];
     ts_check(renewals >= HANDLES, "only %d renewals", (int)renewals);
     ts_check(ts_calls(P1, "pexpire") >= 2 * renewals, "%d keys for %d renewals", (int)ts_calls(P1, "pexpire"), (int)renewals);
+    ts_in_time(!stats_of(client).renewals[RL_RESULT_NO_QUORUM], "a renewal has failed");
     for (int i = 0; i < HANDLES; i++)
         ts_equal(rl_release(locks[i]), RL_OK);
     rl_client_free(client);

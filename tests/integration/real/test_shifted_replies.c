@@ -105,13 +105,12 @@ static void a_proof_for_another_token_grants_nothing(void **state)
     const redisReply *time = ts_reply(P1, "TIME");
     snprintf(proof, sizeof proof, "%032d\n%s%06ld %s", 1, time->element[0]->str, strtol(time->element[1]->str, NULL, 10), canary);
     snprintf(reply, sizeof reply, "$%zu\r\n%s\r\n", strlen(proof), proof);
-    ts_proxy_answer(proxy, "EVALSHA", -1, reply);
-    ts_proxy_answer(proxy, "EVAL", -1, reply);
-    int64_t before = ts_proxy_requests(proxy, "EVALSHA") + ts_proxy_requests(proxy, "EVAL");
+    ts_proxy_fault(proxy, "EVALSHA", 0, TS_DELAY_REPLY, 0); /* The first script asks who holds the lock, and gets its own reply. */
+    ts_proxy_answer(proxy, "EVALSHA", 1, reply);
+    int64_t before = ts_proxy_requests(proxy, "EVALSHA");
     ts_check(take(client, "held", LONG, 500 + ts_held_up_ms(), NULL, &lock) != RL_OK, "a held lock was granted");
-    ts_in_time(ts_proxy_requests(proxy, "EVALSHA") + ts_proxy_requests(proxy, "EVAL") > before, "the wait sent no script");
+    ts_in_time(ts_proxy_requests(proxy, "EVALSHA") > before + 1, "the wait sent no script");
     free(canary);
-    ts_proxy_clear(proxy);
     rl_client_free(client);
     ts_proxy_stop(proxy);
 }
