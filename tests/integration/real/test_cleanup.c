@@ -106,11 +106,11 @@ static void *cancel_once_granted(void *cancel)
     return NULL;
 }
 
-/* The server has not timed out yet when the call is canceled. */
+/* The server has not timed out yet when the call is canceled. Its silent connection is replaced after three node timeouts. */
 static void a_canceled_acquire_needs_no_further_call(void **state)
 {
     ts_proxy *proxy = ts_proxy_to(P1);
-    rl_client *client = patient(ts_proxy_url(proxy));
+    rl_client *client = hasty(ts_proxy_url(proxy), 1000 * (int64_t)ts_slowness());
     rl_request request;
     pthread_t thread;
     rl_lock *lock;
@@ -128,7 +128,7 @@ static void a_canceled_acquire_needs_no_further_call(void **state)
     int status = rl_acquire_with(client, &request, NULL, &lock);
 
     pthread_join(thread, NULL);
-    ts_equal(status, RL_CANCELED);
+    ts_in_time(status == RL_CANCELED, "not canceled: %s", rl_strstatus(status));
     ts_check(ts_eventually(LONG / 2, is_released, NULL), "the key stays");
     rl_cancel_free(request.cancel);
     rl_client_free(client);
