@@ -116,6 +116,8 @@ static void lasts_ttl_from_now(void **state)
     enum { TTL = 7000 }; /* a hundredth of it is drift */
     rl_client *client = warm(p.urls);
     rl_lock *lock = taken(client, "job", TTL);
+    for (int i = 0; i < 3; i++) /* The call returns with a quorum. */
+        ts_check(ts_wait_present(p.at[i], key, SOON), "no key on P%d", i + 1);
     ts_sleep_ms(150);
     for (int i = 0; i < 3; i++)
         ts_check(ts_pttl(p.at[i], key) <= TTL - 150, "not yet extended");
