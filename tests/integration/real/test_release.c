@@ -730,7 +730,7 @@ static rl_client *fail_to_release(ts_proxy *proxy, enum trouble trouble)
     rl_client *client = hasty(ts_proxy_url(proxy), BRIEF);
     rl_lock *lock;
 
-    ts_equal(rl_acquire(client, "k", LONG, LONG, &lock), RL_OK);
+    ts_equal(rl_acquire(client, "k", LASTING, LONG, &lock), RL_OK);
     ts_sleep_ms(15); /* It is then released by the script on every server (S6.6). */
     ts_proxy_refuse(proxy, trouble == REFUSED);
     ts_proxy_drop(proxy, TS_UP, trouble == SILENT);
