@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_cleanup.c - the keys of a failed acquisition are released without a further call, and by a thread only if need be (S3.1). */
-#include "real.h"
+#include "sharing.h"
 
 #include <pthread.h>
 
@@ -9,25 +9,18 @@ enum { BRIEF = 250 /* ms: a node timeout */, LASTING = 20 * LONG /* ms: a lease 
 static bool is_released(void *unused)
 {
     (void)unused;
-    return !ts_exists(P1, "rl:k");
+    return !ts_exists(P1, KEY);
 }
 
 enum { EXCLUSIVE, SHARED, PERMIT, OWNED, SEVERAL, KINDS };
 
-/* Returns the result of a request for "k", which is released again. */
+/* Returns the result of a request for "doc", which is released again. */
 static int take_kind(rl_client *client, int kind, int64_t wait_ms)
 {
-    static const char *const names[] = {"k", "l"};
-    rl_request request;
+    static const char *const names[] = {"doc", "other"};
+    rl_request request = request_in(kind == SHARED ? READER : kind == PERMIT ? 3 : WRITER, LASTING, wait_ms);
     rl_lock *lock;
 
-    rl_request_init(&request);
-    request.name = "k";
-    request.name_len = 1;
-    request.ttl_ms = LASTING;
-    request.wait_ms = wait_ms;
-    request.shared = kind == SHARED;
-    request.permits = kind == PERMIT ? 3 : 0;
     request.owner = kind == OWNED;
     int status = kind == SEVERAL ? rl_acquire_all(client, names, NULL, 2, &request, NULL, &lock)
                                  : rl_acquire_with(client, &request, NULL, &lock);
@@ -51,7 +44,7 @@ static void a_failed_acquire_needs_no_further_call(void **state)
         if (i >= KINDS)
             ts_proxy_fault(proxy, "EVALSHA", 0, TS_SWALLOW_REQUEST, 0);
         ts_equal(take_kind(client, i % KINDS, 0), RL_E_NO_QUORUM);
-        assert_true(ts_exists(P1, "rl:k"));
+        assert_true(ts_exists(P1, KEY));
         ts_proxy_refuse(proxy, false);
         ts_check(ts_eventually(LONG / 2, is_released, NULL), "case %d: the key stays", i);
         rl_client_free(client);
@@ -67,8 +60,8 @@ static void a_failed_acquire_that_blocks_nobody_starts_no_thread(void **state)
     char urls[256];
 
     (void)state;
-    hold(P1, "rl:k", LONG);
-    hold(P2, "rl:k", LONG);
+    hold(P1, KEY, LONG);
+    hold(P2, KEY, LONG);
     for (int nodes = 2; nodes <= 3; nodes++) {
         snprintf(urls, sizeof urls, "%s,%s,%s", ts_proxy_url(proxy), ts_server_url(P1), ts_server_url(P2));
         *(nodes == 2 ? strrchr(urls, ',') : strchr(urls, '\0')) = '\0';
@@ -76,11 +69,11 @@ static void a_failed_acquire_that_blocks_nobody_starts_no_thread(void **state)
 
         ts_equal(rl_client_check(client, NULL), RL_OK);
         ts_proxy_drop(proxy, TS_DOWN, true);
-        ts_equal(refused(client, "k", LONG, 0, NULL), RL_BUSY);
+        ts_equal(refused(client, "doc", LONG, 0, NULL), RL_BUSY);
         ts_proxy_refuse(proxy, nodes == 3);
         ts_proxy_reset(proxy);
         for (int i = 0; nodes == 3 && i < 3; i++)
-            ts_equal(refused(client, "k", LONG, 0, NULL), RL_BUSY);
+            ts_equal(refused(client, "doc", LONG, 0, NULL), RL_BUSY);
         ts_check(ts_thread_count() <= threads, "a thread has started with %d servers", nodes);
         ts_proxy_clear(proxy);
         rl_client_free(client);
@@ -88,7 +81,7 @@ static void a_failed_acquire_that_blocks_nobody_starts_no_thread(void **state)
     rl_client *client = hasty(ts_proxy_url(proxy), BRIEF);
 
     ts_proxy_refuse(proxy, true);
-    ts_equal(refused(client, "k", LONG, 0, NULL), RL_E_NO_QUORUM);
+    ts_equal(refused(client, "doc", LONG, 0, NULL), RL_E_NO_QUORUM);
     ts_check(ts_thread_count() <= threads, "a thread has started without a connection");
     rl_client_free(client);
     ts_proxy_stop(proxy);
@@ -111,16 +104,12 @@ static void a_canceled_acquire_needs_no_further_call(void **state)
 {
     ts_proxy *proxy = ts_proxy_to(P1);
     rl_client *client = hasty(ts_proxy_url(proxy), 1000 * (int64_t)ts_slowness());
-    rl_request request;
+    rl_request request = request_in(WRITER, LASTING, 0);
     pthread_t thread;
     rl_lock *lock;
 
     (void)state;
     warm_up(client);
-    rl_request_init(&request);
-    request.name = "k";
-    request.name_len = 1;
-    request.ttl_ms = LASTING;
     ts_equal(rl_cancel_new(client, &request.cancel), RL_OK);
     ts_proxy_fault(proxy, "SET", 0, TS_DELAY_REPLY, 2L * LONG);
     ts_proxy_fault(proxy, "EVALSHA", 0, TS_SWALLOW_REQUEST, 0);
