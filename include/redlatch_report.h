@@ -205,7 +205,10 @@ enum rl_finding_code {
     /* With ?sentinels=N, a Sentinel refuses INFO or SENTINEL SENTINELS, so it may vote too early after a restart. Since 0.5 */
     RL_FINDING_SENTINEL_INFO_DENIED = 37,
     /* The server takes part in replication and has replica-read-only no. Its replicas are not asked for theirs. Since 0.5 */
-    RL_FINDING_WRITABLE_REPLICA = 38
+    RL_FINDING_WRITABLE_REPLICA = 38,
+    /* The server shows no replication id, so a failover or the restart of a shard behind its address can go unnoticed, and give a lock
+     * two holders. It is not reported under trust all, which detects nothing anyway. Since 0.7 */
+    RL_FINDING_UNDETECTED_FAILOVER = 39
 };
 typedef struct rl_finding {
     size_t size;        /* as in rl_node_result */

@@ -137,6 +137,7 @@ static bool assess(struct rli_op *op, struct rli_voter *voter)
     add_terms(op->engine->env, &voter->facts);
     add_survey(voter);
     voter->facts.of[RLI_FACT_NO_NATIVE] = rli_node_refuses_native(node);
+    voter->facts.of[RLI_FACT_NO_REPLID] = rli_node_state(node) == RLI_NODE_READY && !rli_node_greeting(node)->sight.has_replid;
     if (rli_node_is_blind(node) && rli_node_greeting(node)->sight.no_script_time)
         voter->facts.of[RLI_FACT_TIME] = 0;
     if (voter->only && result->text && strcmp(result->text, RLI_IS_SENTINEL) == 0)

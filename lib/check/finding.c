@@ -113,6 +113,12 @@ static uint32_t evaluate(uint32_t which, const int64_t *f, struct rule *ret)
              "server has # replica(s): a failover can lose locks",
              "behind Sentinel, write a redis+sentinel:// URL; else disable automatic failover, or use fencing tokens",
              f[RLI_FACT_REPLICAS]),
+        RULE(RL_FINDING_UNDETECTED_FAILOVER, f[RLI_FACT_NO_REPLID] == 1 && f[RLI_FACT_TRUST_ALL] != 1, WARNING,
+             "no replication id can be read: a failover or a shard's restart can go unnoticed, and two clients can then hold the "
+             "same lock",
+             f[RLI_FACT_INFO_ACL] == 1 ? "add +info to the user's ACL, or use fencing tokens"
+                                       : "use fencing tokens where a second holder would do harm",
+             0),
         RULE(
             RL_FINDING_WRITABLE_REPLICA, writable && (f[RLI_FACT_REPLICAS] > 0 || f[RLI_FACT_ROLE] == 's'), WARNING,
             "replica-read-only is no: a replica can grant locks that no other server has, so handover cannot skip the grace period",
@@ -234,7 +240,8 @@ bool rli_finding_is_of_one_server(uint32_t which)
 
     evaluate(which, no_facts, &rule);
     return (rule.code < RL_FINDING_UNLISTED_SENTINELS && rule.code != RL_FINDING_SAME_SERVER) ||
-           rule.code == RL_FINDING_NATIVE_RELEASE_DENIED || rule.code == RL_FINDING_WRITABLE_REPLICA;
+           rule.code == RL_FINDING_NATIVE_RELEASE_DENIED || rule.code == RL_FINDING_WRITABLE_REPLICA ||
+           rule.code == RL_FINDING_UNDETECTED_FAILOVER;
 }
 
 /* Returns how many of the numbers it has used. */

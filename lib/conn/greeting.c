@@ -162,7 +162,7 @@ static void learn_run(struct rli_sight *sight, const struct rli_reply *reply, ui
     sight->own_data = what == GREET_DATA && rli_has_own_data(reply->text);
     if (!length || length > room)
         return;
-    sight->has_replid = what == GREET_DATA;
+    *(what == GREET_RUN ? &sight->has_run_id : &sight->has_replid) = strspn(id, "0") < length;
     sight->run[at] = ':';
     at += at > 0;
     memcpy(sight->run + at, id, length);

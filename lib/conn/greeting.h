@@ -32,7 +32,7 @@ struct rli_sight {
     bool redirected;        /* ... because the key belongs elsewhere in its cluster */
     bool cluster_down;
     bool replica;
-    bool has_replid;
+    bool has_run_id, has_replid; /* An id of nothing but zeros does not count. */
     char refusal[RLI_MAX_WORDS]; /* the first refusal of a command that data loss detection needs; "" = none */
     bool own_data;               /* as far as it knows, it has not been a replica */
 };

@@ -127,6 +127,8 @@ void rli_facts_learn(struct rli_facts *facts, enum rli_question question, const 
     }
     if (reply->type != RLI_BULK && reply->type != RLI_ARRAY) {
         facts->of[right] = 0;
+        if (question == RLI_ASK_REPLICATION)
+            facts->of[RLI_FACT_INFO_ACL] = rli_is_denial(reply);
         return;
     }
     facts->of[right] = facts->of[right] != 0;

@@ -39,6 +39,8 @@ enum rli_fact {
     RLI_FACT_MIGRATING,  /* slots that it is importing or exporting */
     RLI_FACT_NO_POLICY,  /* 1 = INFO omits the eviction policy */
     RLI_FACT_NO_AOF,     /* 1 = INFO omits whether appendonly is on */
+    RLI_FACT_NO_REPLID,  /* 1 = the handshake has read no replication id */
+    RLI_FACT_INFO_ACL,   /* 1 = it is the user's ACL that refuses INFO */
     RLI_FACT_NO_NATIVE,  /* 1 = it has its own compare-and-delete, and refuses it */
     RLI_FACT_UNKNOWN,    /* 1 = it does not know a command of ours */
     RLI_FACT_COPY,       /* 1 = another of the client's URLs leads to it, or to its data */
