@@ -30,7 +30,7 @@ static bool prove(struct rli_node *node, rli_instant now)
     if (node->conn.outdated)
         rli_node_log_in(node, now);
     if (rli_node_has_rested(node, now) && node->trust.lineage.state == RLI_REQUEST_IDLE &&
-        !ask(node, RLI_ASK_REPLICATION, &node->trust.lineage, now))
+        !ask(node, rli_node_lineage_question(node), &node->trust.lineage, now))
         return false;
     for (uint32_t i = 0; i < RLI_MOST_PROOFS; i++) {
         if (node->trust.proofs[i].state != RLI_REQUEST_IDLE || node->trust.clocks[i].state != RLI_REQUEST_IDLE)

@@ -7,7 +7,8 @@
  *
  * A server can also become a replica, load older data with the same canary and be promoted again
  * without dropping the connection. Only its replication id shows that. A replica executes no write,
- * so the id is requested only after a pause in the writes. */
+ * so the id is requested only after a pause in the writes. Where there is none, the run id is
+ * requested instead, since a managed endpoint may lead an open connection to another server. */
 #include "conn/canary.h"
 
 #include "conn/batch.h"
@@ -52,14 +53,43 @@ static rli_span grace_left(const struct rli_node *node, rli_span life, rli_insta
 }
 
 /* Without an epoch, only the server's ids show that a primary has changed. */
-static bool lacks_ids(const struct rli_node *node)
+static bool lacks_an_id(const struct rli_node *node)
 {
     return node->role && !node->has_epoch && !strchr(node->conn.greeting.sight.run, ':');
 }
 
+static bool has_own_run_id(const struct rli_node *node)
+{
+    return node->conn.greeting.sight.has_run_id && !node->conn.shares_run_id;
+}
+
+/* T5: the run id alone is enough for AUTO. */
+static bool lacks_ids(const struct rli_node *node)
+{
+    return lacks_an_id(node) && !(node->env->trust == RLI_TRUST_AUTO && has_own_run_id(node));
+}
+
+RLI_COLD void rli_node_compare_run_ids(struct rli_node *node, struct rli_node *other)
+{
+    if (other == node || strcmp(node->conn.greeting.sight.run, other->conn.greeting.sight.run) != 0 ||
+        !other->conn.greeting.sight.has_run_id)
+        return;
+    node->conn.shares_run_id = other->conn.shares_run_id = true;
+    other->trust.blind |= other->state == RLI_NODE_READY;
+}
+
+RLI_COLD static const char *why_blind(const struct rli_node *node)
+{
+    if (node->conn.greeting.sight.refusal[0])
+        return node->conn.greeting.sight.refusal;
+    if (!lacks_ids(node))
+        return "the server does not serve the key redlatch-trust";
+    return has_own_run_id(node) ? RLI_LACKS_IDS "replication id, which strict needs and auto does not; " RLI_TRUST_ALL_PRICE
+                                : RLI_LACKS_IDS "run_id that tells servers apart; " RLI_TRUST_ALL_PRICE;
+}
+
 bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant now, struct rli_answer *ret)
 {
-    const char *refusal = node->conn.greeting.sight.refusal;
     rli_span left;
 
     if (!life || node->state != RLI_NODE_READY || !rli_node_is_watched(node))
@@ -72,7 +102,7 @@ bool rli_node_distrusts(const struct rli_node *node, rli_span life, rli_instant 
     ret->grace_elapsed = rli_node_grace_elapsed(node, now);
     ret->denied = node->trust.blind;
     if (node->trust.blind) {
-        ret->text = *refusal ? refusal : lacks_ids(node) ? RLI_LACKS_IDS : "the server does not serve the key redlatch-trust";
+        ret->text = why_blind(node);
         ret->text_len = strlen(ret->text);
     }
     return true;
@@ -204,16 +234,25 @@ bool rli_node_had_its_data(const struct rli_node *node, const struct rli_request
     return request->end <= node->conn.lineage_to || !unseen_for(node, 2 * a_rest, now);
 }
 
+RLI_COLD enum rli_question rli_node_lineage_question(const struct rli_node *node)
+{
+    const struct rli_sight *sight = &node->conn.greeting.sight;
+
+    return sight->has_run_id && !strchr(sight->run, ':') ? RLI_ASK_SERVER : RLI_ASK_REPLICATION;
+}
+
 static bool is_same_lineage(struct rli_node *node, const struct rli_reply *reply)
 {
     const struct rli_sight *sight = &node->conn.greeting.sight;
     const char *known = strrchr(sight->run, ':'), *data;
-    size_t length = reply->type == RLI_BULK ? rli_field(reply->text, "master_replid", &data) : 0;
-    bool same = !length || (node->env->trust == RLI_TRUST_AUTO && rli_has_own_data(reply->text));
+    bool by_run_id = rli_node_lineage_question(node) == RLI_ASK_SERVER;
+    size_t length = reply->type == RLI_BULK ? rli_field(reply->text, by_run_id ? "run_id" : "master_replid", &data) : 0;
+    bool same = !length || (node->env->trust == RLI_TRUST_AUTO && !by_run_id && rli_has_own_data(reply->text));
 
     node->conn.replica = length && rli_is_replica(reply->text);
     known = known ? known + 1 : sight->run;
-    if ((!length && sight->has_replid) || (!same && (strlen(known) != length || memcmp(known, data, length) != 0)))
+    if ((!length && (sight->has_run_id || sight->has_replid)) ||
+        (!same && (strlen(known) != length || memcmp(known, data, length) != 0)))
         return false;
     /* A replica keeps its id until the other's data has come, which may be at any moment. */
     node->conn.master_at = node->conn.replica ? RLI_GONE : node->trust.lineage.sent;
@@ -632,6 +671,8 @@ bool rli_node_recognizes(struct rli_node *node, rli_instant now)
     trust->retry_at = rli_add(now, blind_for);
     trust->unproved = trust->unmarked = trust->untimed = false;
     trust->proved_to = 0;
+    if (node->env->trust && lacks_an_id(node))
+        node->sink->lacks_an_id(node);
     trust->blind = sight->denied || !node->keeps_locks || (node->env->trust && lacks_ids(node));
     if (!node->env->trust)
         return true;

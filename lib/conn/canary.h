@@ -107,6 +107,8 @@ void rli_node_write_canary(struct rli_node *node, rli_instant now);
 void rli_node_canary_moved(struct rli_node *node, rli_instant now);
 /* Another shard was wrongly marked new, so this one's mark, if it has one, is revoked as well (R2). The caller connects it. */
 void rli_node_distrust_mark(struct rli_node *node, rli_instant now);
+/* A run id that two shards share names the service rather than a server, so neither is trusted by it (T5). */
+void rli_node_compare_run_ids(struct rli_node *node, struct rli_node *other);
 /* A new node takes the place of another: a canary other than the predecessor's then shows a data loss (R1, R2). */
 void rli_node_succeed(struct rli_node *node, const struct rli_node *predecessor);
 
@@ -118,6 +120,8 @@ static inline void rli_node_forget_canary_reading(struct rli_node *node)
 /* ---- Replication id -------------------------------------------------------------------------- */
 
 bool rli_node_has_rested(const struct rli_node *node, rli_instant now); /* is it time to ask for the id? */
+/* Returns the section of INFO with that id. Where the server shows none, its run id stands in. */
+enum rli_question rli_node_lineage_question(const struct rli_node *node);
 void rli_node_read_lineage(struct rli_node *node, const struct rli_reply *reply, rli_instant now);
 /* The server has executed this write, so it was no replica at the time. */
 void rli_node_has_written(struct rli_node *node, const struct rli_request *request, rli_instant now);

@@ -182,7 +182,10 @@ static void learn_memory(struct rli_sight *sight, uint8_t what, const struct rli
         sight->denied = true;
         sight->refusal[0] = '\0';
     }
-    rli_sight_note_refusal(sight, reply, what >= GREET_CANARY ? RLI_NEEDS_CANARY : "a Cluster URL needs INFO");
+    rli_sight_note_refusal(sight, reply,
+                           what >= GREET_CANARY
+                               ? RLI_NEEDS_CANARY
+                               : "a Cluster URL needs INFO (with one primary, use redis://); " RLI_TRUST_ALL_PRICE);
     sight->no_script_time |= what == GREET_AGE && reply->type == RLI_ERROR && strstr(reply->text, "TIME is refused");
     sight->unread |= what == GREET_CANARY && reply->type == RLI_ERROR;
     sight->redirected |= rli_is_redirect(reply);

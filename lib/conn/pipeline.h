@@ -120,6 +120,8 @@ struct rli_connection { /* zeroed when it ends */
     bool canary_apart;       /* scripts about locks cannot read the canary: it lies in another hash slot */
     rli_instant leave_by;    /* misplaced, and nothing that it grants counts: ended then, whatever is owed; else 0 */
     bool replica;            /* as INFO said last */
+    bool shares_run_id;      /* another shard has shown the same one (T5) */
+    bool only_primary;       /* it lacks an id, and its cluster has no other primary */
     bool plain_time;         /* plain TIME shows the clock that scripts see; otherwise a script reads it (R9) */
     rli_instant greeted;     /* when the handshake was sent */
     bool misplaced;          /* its server says that the master is elsewhere: to be ended once nothing is owed */
@@ -178,7 +180,7 @@ struct rli_trusted {          /* what is known of the server's memory (canary.c)
     struct rli_queue granted; /* until the next proof */
     struct rli_request clocks[RLI_MOST_PROOFS], proofs[RLI_MOST_PROOFS]; /* TIME, GET */
     struct rli_request enrolment;
-    struct rli_request lineage; /* INFO replication */
+    struct rli_request lineage; /* INFO, for the id that is read again */
 };
 
 struct rli_node {

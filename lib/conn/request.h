@@ -73,10 +73,11 @@ struct rli_sink {
     /* The connection that listened does not any more: places with its channel are lost. What it still owes is told after this. */
     void (*deaf)(void *owner, uint32_t node, rli_instant now);
 
-    /* Only for topologies with several servers. A node calls these three on the topology's sink. */
+    /* Only for topologies with several servers. A node calls these four on the topology's sink. */
     void (*awaits_poll)(struct rli_node *node, rli_instant now);    /* for a route, a lost connection, or a canary (T3) */
     bool (*canary_refused)(struct rli_node *node, rli_instant now); /* by a redirect. True: it has another key to try (T10) */
     void (*revokes)(struct rli_node *node, rli_instant now);        /* it has found a wrong "new" mark (R2) */
+    void (*lacks_an_id)(struct rli_node *node);                     /* its handshake has not shown both ids (T5) */
     /* The topology calls this on the engine's: a vote that was held back counts (T2). values: those of a batch of renewals, or NULL. */
     void (*confirmed)(struct rli_request *request, struct rli_answer *answer, const int64_t *values, rli_instant now);
 };

@@ -825,6 +825,15 @@ static void awaits_poll(struct rli_node *node, rli_instant now)
     schedule(d);
 }
 
+static void lacks_an_id(struct rli_node *node)
+{
+    const struct rli_discovery *d = node->owner;
+
+    node->conn.only_primary = d->routes.primary_count == 1;
+    for (uint32_t i = 0; i < d->shard_count; i++)
+        rli_node_compare_run_ids(node, d->shards[i]->node);
+}
+
 /* All shards were marked new together. */
 static void revokes(struct rli_node *node, rli_instant now)
 {
@@ -876,7 +885,8 @@ static const struct rli_sink primary_sink = {.build = build,
                                              .deaf = deaf,
                                              .awaits_poll = awaits_poll,
                                              .canary_refused = canary_refused,
-                                             .revokes = revokes};
+                                             .revokes = revokes,
+                                             .lacks_an_id = lacks_an_id};
 
 /* ---- Opening and closing --------------------------------------------------------------------- */
 

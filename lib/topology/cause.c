@@ -65,7 +65,7 @@ static int hint_of_kind(const struct rli_failure *failure, const struct rli_node
         (begins(failure, "ERR SELECT is not") || begins(failure, "ERR DB index")))
         return RL_HINT_CLUSTER_DB;
     if (node->role != RLI_ROLE_SOURCE)
-        return begins(failure, RLI_LACKS_IDS) ? RL_HINT_NOT_CLUSTER : RL_HINT_NONE;
+        return begins(failure, RLI_LACKS_IDS) && node->conn.only_primary ? RL_HINT_NOT_CLUSTER : RL_HINT_NONE;
     if (node->sentinel)
         return says(failure, "No such master") ? RL_HINT_SERVICE : unknown ? RL_HINT_NOT_SENTINEL : RL_HINT_NONE;
     return unknown || says(failure, "cluster support disabled") ? RL_HINT_NOT_CLUSTER : RL_HINT_NONE;
