@@ -56,7 +56,11 @@ enum rl_hint {
     RL_HINT_NOT_CLUSTER = 24,           /* a Cluster URL leads to a server that is no full node of a Redis Cluster */
     RL_HINT_CLUSTER_DB = 25,            /* the cluster lacks the URL's database */
     RL_HINT_ANNOUNCED_PLAIN_PORT = 26,  /* a cluster that is reached with TLS announces a port without it */
-    RL_HINT_PROTECTED_MODE = 27         /* the server has no password, and accepts only local clients. Since 0.6 */
+    RL_HINT_PROTECTED_MODE = 27,        /* the server has no password, and accepts only local clients. Since 0.6 */
+    /* Since 0.7: */
+    RL_HINT_SOCKET_PERMISSION = 28, /* this process may not open the unix socket */
+    RL_HINT_NO_BACKEND = 29,        /* an address that has worked before closes new connections without a reply */
+    RL_HINT_EVICTION = 30           /* with RL_NODE_GRACE: the server has lost its canary without a restart or failover */
 };
 
 typedef struct rl_node_result {

@@ -22,7 +22,7 @@ const char *rl_strhint(int hint)
 {
     static const char *const texts[] = {
         [RL_HINT_NONE] = "",
-        [RL_HINT_TLS_PORT] = "if this is a TLS port, use rediss://",
+        [RL_HINT_TLS_PORT] = "if this is a TLS port, use rediss://; if it is a proxy, check its backend",
         [RL_HINT_PASSWORD] = "the server needs a password: add user:password@ to its URL",
         [RL_HINT_CLUSTER] = "this is a node of a Redis Cluster: write redis+cluster://HOST:PORT",
         [RL_HINT_COMMAND] = "the command was renamed, or this is a Sentinel's port: then write redis+sentinel://HOST:PORT/SERVICE",
@@ -38,9 +38,10 @@ const char *rl_strhint(int hint)
             "reach, or translate it with address_map",
         [RL_HINT_TIMEOUT] = "the server is down, blocked or too far: node_timeout_ms must cover 3 round trips, 5 with Sentinel or "
                             "Cluster, and more with TLS",
-        [RL_HINT_PLAIN_PORT] = "if this port has no TLS, write redis instead of rediss, or use the server's tls-port",
+        [RL_HINT_PLAIN_PORT] = "if this port has no TLS, write redis instead of rediss, or use the server's tls-port; if it is a "
+                               "proxy, check its backend",
         [RL_HINT_SENTINEL_TLS] = "check TLS on this port: redis+ or rediss+ in the URL is for the data servers, and "
-                                 "?sentinel_tls=true or false for Sentinels that differ",
+                                 "?sentinel_tls=true or false for Sentinels that differ; if it is a proxy, check its backend",
         [RL_HINT_CERTIFICATE] = "give the CA that signed it as ca_file, and use a host name or server_name that it is valid for",
         [RL_HINT_ANNOUNCED_CERTIFICATE] = "with the system's CAs, an announced name is not trusted: list the host in the URL, or "
                                           "give the CA as ca_file",
@@ -59,6 +60,10 @@ const char *rl_strhint(int hint)
                                 "redis+sentinel:// for a Sentinel",
         [RL_HINT_PROTECTED_MODE] = "the server accepts only local clients: give it a password and add that to the URL, or set "
                                    "protected-mode no on a trusted network",
+        [RL_HINT_SOCKET_PERMISSION] = "check the server's unixsocketperm, the socket's directories, and this user's groups",
+        [RL_HINT_NO_BACKEND] = "this address has worked before: if it is a proxy, check its backend",
+        [RL_HINT_EVICTION] =
+            "its canary was lost without a restart, as by a flush or by eviction: maxmemory-policy must be noeviction",
     };
     _Static_assert(sizeof texts / sizeof *texts <= 32, "a set of hints is a 32-bit mask");
 
@@ -349,9 +354,6 @@ static void add_node(struct rli_line *line, const rl_report *report, uint32_t i,
         rli_line_add(line, ": ");
         rli_line_add(line, text);
     }
-    if (report->nodes[i].hint && !(*hinted & 1U << report->nodes[i].hint))
-        add_hint(line, report->nodes[i].hint, url);
-    *hinted |= 1U << report->nodes[i].hint;
     if (report->nodes[i].holder.id[0]) {
         rli_line_add(line, ": ");
         rli_line_add(line, label);
@@ -364,6 +366,9 @@ static void add_node(struct rli_line *line, const rl_report *report, uint32_t i,
         snprintf(left, sizeof left, " for %" PRId64 " ms", report->nodes[i].left_ms);
         rli_line_add(line, left);
     }
+    if (report->nodes[i].hint && !(*hinted & 1U << report->nodes[i].hint))
+        add_hint(line, report->nodes[i].hint, url);
+    *hinted |= 1U << report->nodes[i].hint;
 }
 
 int rl_report_format(const rl_report *report, char *buffer, size_t size)

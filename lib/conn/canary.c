@@ -273,6 +273,27 @@ static bool has_our_epoch(const struct rli_node *node, const struct rli_canary *
     return !node->has_epoch || rli_canary_has_epoch(canary, node->epoch);
 }
 
+/* run: "" = any. */
+static bool is_of(const struct rli_canary *canary, const char *run)
+{
+    rli_span ignored;
+    return rli_canary_fits(canary, run, INT64_MAX, &ignored);
+}
+
+static bool is_current(const struct rli_node *node, const struct rli_canary *canary)
+{
+    return is_of(canary, node->trust.run) && has_our_epoch(node, canary);
+}
+
+RLI_COLD bool rli_node_canary_vanished(const struct rli_node *node)
+{
+    const struct rli_trusted *trust = &node->trust;
+
+    if (!node->conn.greeting.sight.has_run_id || node->conn.misplaced || trust->steps.count)
+        return false;
+    return trust->canary.length ? trust->vanished : is_current(node, &trust->last);
+}
+
 /* Did a client without INFO write it during this run of the server, which has not been a replica since (R3)? The server counts its uptime
  * in whole seconds, so a canary from its first second may be from the run before. */
 static bool may_complete(const struct rli_node *node, const struct rli_canary *canary)
@@ -312,8 +333,10 @@ static bool adopt(struct rli_node *node, const struct rli_canary *canary, int64_
         trust->new_since = 0;
     if (replaced && rli_canary_is_vouched(canary) && !trust->stepped) /* the vouch came after the last step */
         trust->steps.count = 0;
-    if (replaced || !was_met(node))
+    if (replaced || !was_met(node)) {
         trust->first_seen = memory.at;
+        trust->vanished = is_current(node, &trust->last);
+    }
     if (memory.age != RLI_NEVER)
         memory = without_steps(trust, memory);
     trust->to_complete = !fits;
@@ -521,18 +544,6 @@ RLI_COLD void rli_node_distrust_mark(struct rli_node *node, rli_instant now)
         return;
     rli_node_amend(node, now);
     rli_node_want_proof(node);
-}
-
-/* run: "" = any. */
-static bool is_of(const struct rli_canary *canary, const char *run)
-{
-    rli_span ignored;
-    return rli_canary_fits(canary, run, INT64_MAX, &ignored);
-}
-
-static bool is_current(const struct rli_node *node, const struct rli_canary *canary)
-{
-    return is_of(canary, node->trust.run) && has_our_epoch(node, canary);
 }
 
 /* It has forgotten locks, or may have. Returns false if that is not recorded on the server, because only reads have asked for it (R3). */

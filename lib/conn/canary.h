@@ -23,6 +23,9 @@ bool rli_node_proves(struct rli_node *node, const struct rli_proof *proof, rli_i
 /* How long the grace period has run: at least 1 ms, or 0 if no lock has to wait for it. */
 rli_span rli_node_grace_elapsed(const struct rli_node *node, rli_instant now);
 
+/* Was the last data loss one of a running server, such as a flush or an eviction? This only explains a grace period. */
+bool rli_node_canary_vanished(const struct rli_node *node);
+
 /* Are both connected to one database of one server? A restored copy has the same canary, and another database the same run id. */
 bool rli_node_is_same_server(const struct rli_node *a, const struct rli_node *b);
 

@@ -88,6 +88,7 @@ static void take_back_polls(struct rli_node *node)
 static void end_connection(struct rli_node *node)
 {
     take_back_polls(node);
+    node->has_worked |= node->conn.useful;
     rli_codec_free(node->conn.codec);
     node->conn = (struct rli_connection){0};
     node->trust.bare = false;

@@ -153,6 +153,7 @@ struct rli_trusted {          /* what is known of the server's memory (canary.c)
     enum rli_intent intent; /* the highest of the requests for this connection */
     bool unmarked;          /* it never had a canary, and no acquisition has decided yet whether it is new (R3) */
     bool exposed;           /* another client may have granted locks since its last data loss (R1) */
+    bool vanished;          /* the canary before this one was lost although the server's ids stayed the same */
     bool reclaim_unproved;  /* the reply to a reclaim was lost, and no canary since has shown that it was harmless */
     bool to_revoke;         /* its mark is to become "0+" (R2) */
     bool to_complete;       /* its canary lacks ids that we know (R3) */
@@ -224,6 +225,7 @@ struct rli_node {
     struct rli_request native_trial;
     struct rli_request introductions[2];
     bool unwanted;      /* the server has refused those: this client does not try them again */
+    bool has_worked;    /* An earlier connection has answered a request, so the URL is right about TLS. */
     bool dirty;         /* it is in the pool's list */
     bool listening;     /* SUBSCRIBE was written */
     bool mute;          /* the next greeting does without HELLO */

@@ -412,9 +412,15 @@ struct rli_lookup { /* shared by the thread and the node that waits for it; the 
 static void *look_up_thread(void *arg)
 {
     struct rli_lookup *lookup = arg;
+
+    errno = 0;
     int rc = look_up(lookup->host, lookup->port, 0, lookup->addresses, RLI_MAX_ADDRESSES, &lookup->count);
 
-    if (rc != 0)
+    if (rc != 0 && (errno == EMFILE || errno == ENFILE)) /* glibc may report this as an unknown name. */
+        lookup->error = RLI_RESOLVER_LACKS "file descriptors";
+    else if (rc == EAI_MEMORY || (rc == EAI_SYSTEM && errno == ENOMEM))
+        lookup->error = RLI_RESOLVER_LACKS "memory";
+    else if (rc != 0)
         lookup->error = gai_strerror(rc);
     lookup->at = rli_now();
     atomic_store(&lookup->done, true);

@@ -95,6 +95,7 @@ bool rli_thread_start(void *(*run)(void *), void *arg, pthread_t *ret);
 
 /* A name being looked up on a thread of its own, since getaddrinfo() cannot be interrupted and may take seconds. */
 enum { RLI_MAX_ADDRESSES = 8 };
+#define RLI_RESOLVER_LACKS "the resolver is out of " /* These words begin an error that is not the fault of DNS. */
 struct rli_lookup;
 struct rli_lookup *rli_lookup_start(struct rli_waker *waker, const char *host, uint16_t port); /* NULL: no memory or no thread */
 /* True if it has ended: *ret_count addresses (at most RLI_MAX_ADDRESSES), or 0 and the resolver's words; and when. */

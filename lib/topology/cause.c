@@ -20,8 +20,10 @@ static bool begins(const struct rli_failure *failure, const char *words)
     return failure->words_len >= strlen(words) && memcmp(failure->words, words, strlen(words)) == 0;
 }
 
-static int hint_of_plain_port(enum rli_url_kind kind, const struct rli_node *node)
+static int hint_of_plain_port(const struct rli_failure *failure, enum rli_url_kind kind, const struct rli_node *node)
 {
+    if (node->has_worked)
+        return failure->sys_errno == ETIMEDOUT ? RL_HINT_TIMEOUT : RL_HINT_NO_BACKEND;
     if (kind == RLI_URL_CLUSTER && node->origin && !node->target)
         return RL_HINT_ANNOUNCED_PLAIN_PORT;
     return kind == RLI_URL_SENTINEL ? RL_HINT_SENTINEL_TLS : RL_HINT_PLAIN_PORT;
@@ -32,7 +34,7 @@ static int hint_of_tls(const struct rli_failure *failure, enum rli_url_kind kind
     if (says(failure, "client certificate"))
         return RL_HINT_CLIENT_CERTIFICATE;
     if (says(failure, "is this a TLS port") || says(failure, "closed during the handshake") || failure->sys_errno != EPROTO)
-        return hint_of_plain_port(kind, node);
+        return hint_of_plain_port(failure, kind, node);
     if (says(failure, RLI_ONLY_ANNOUNCED_NAME))
         return RL_HINT_ANNOUNCED_CERTIFICATE;
     return says(failure, "certificate") || says(failure, "mismatch") ? RL_HINT_CERTIFICATE : RL_HINT_NONE;
@@ -96,10 +98,22 @@ static bool may_expect_tls(const struct rli_failure *failure, const struct rli_n
     return closed || begins(failure, "not a Redis server");
 }
 
+/* This machine has run out of something, so the failure says nothing about the URL or the server. */
+static bool is_local(const struct rli_failure *failure)
+{
+    int error = failure->sys_errno;
+
+    return error == ENOMEM || error == ENOBUFS || error == EMFILE || error == ENFILE || error == ENOSPC || error == EAGAIN ||
+           error == EADDRNOTAVAIL || error == EADDRINUSE || begins(failure, RLI_RESOLVER_LACKS);
+}
+
 static int hint_of_connecting(const struct rli_failure *failure, const struct rli_node *node)
 {
-    if (failure->sys_errno == ENOMEM || begins(failure, "no thread") || (node->env->connector && failure->words_len))
+    if (node->env->connector && failure->words_len)
         return RL_HINT_NONE;
+    if ((failure->sys_errno == EACCES || failure->sys_errno == EPERM) &&
+        !failure->words_len) /* With TCP, a local policy forbids it. */
+        return node->url->path ? RL_HINT_SOCKET_PERMISSION : RL_HINT_NONE;
     if (failure->step == RLI_STEP_RESOLVE && failure->sys_errno == ETIMEDOUT)
         return RL_HINT_SLOW_RESOLVER;
     if (node->origin && !node->target)
@@ -113,12 +127,14 @@ static int hint_of(const struct rli_failure *failure, const struct rli_voter *vo
 {
     bool behind_sentinel = voter->url->kind == RLI_URL_SENTINEL;
 
+    if (is_local(failure))
+        return RL_HINT_NONE;
     if (failure->step == RLI_STEP_TLS)
         return hint_of_tls(failure, voter->url->kind, node);
     if (failure->step == RLI_STEP_RESOLVE || failure->step == RLI_STEP_CONNECT)
         return hint_of_connecting(failure, node);
     if (may_expect_tls(failure, node))
-        return behind_sentinel ? RL_HINT_SENTINEL_TLS : RL_HINT_TLS_PORT;
+        return node->has_worked ? RL_HINT_NO_BACKEND : behind_sentinel ? RL_HINT_SENTINEL_TLS : RL_HINT_TLS_PORT;
     if (!failure->words_len)
         return failure->sys_errno == ETIMEDOUT ? RL_HINT_TIMEOUT : RL_HINT_NONE;
     int hint = hint_of_login(failure, node);
