@@ -29,6 +29,8 @@ typedef void rl_found_cb(const void *name, size_t name_len, void *user_data);
  * Call it until *cursor is 0 again. A lock that is held all the while is found, perhaps more than once. To find all that any quorum holds,
  * ask all nodes; rl_inspect then says who holds one. A cluster is walked shard by shard; if its shards or slots change meanwhile, a lock
  * may be missed. The result is RL_E_UNSUPPORTED if a shard's own cursor needs more than 56 bits.
+ * Of several shards behind one address, only one is searched. Where that may be so, the result is still RL_OK, and the node's text in the
+ * report says it (since 0.7).
  *
  * node: from 0, in the order of the URLs. pattern: for names, as in Redis: "*" finds all, "invoice-*" some; at most RL_MAX_NAME bytes.
  * cursor: *cursor is 0 at the beginning; RL_OK sets it to where the next call goes on, other results leave it. found: called before this

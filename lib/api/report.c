@@ -228,6 +228,11 @@ void rli_report_set_server(rl_report *report, uint32_t node, const char *address
     copy(report->nodes[node].server, RLI_ENDPOINT, address);
 }
 
+void rli_report_set_text(rl_report *report, uint32_t node, const char *text)
+{
+    copy(report->nodes[node].text, MAX_TEXT, text);
+}
+
 void rli_report_set_fault(rl_report *report, int fault)
 {
     if (report)

@@ -19,6 +19,7 @@ void rli_report_set_facts(rl_report *report, uint32_t node, const struct rli_fac
 /* What was set so, with the node's texts; NULL if the report is not of a check, or has no such node. */
 const struct rli_facts *rli_report_facts(const rl_report *report, uint32_t node, const char **ret_url, const char **ret_server);
 void rli_report_set_server(rl_report *report, uint32_t node, const char *address);
+void rli_report_set_text(rl_report *report, uint32_t node, const char *text);
 void rli_report_set_fault(rl_report *report, int fault); /* of a call that was refused */
 /* Why a call failed, where the nodes' answers do not tell. rl_report_format shows it in their place. */
 RLI_COLD void rli_report_set_cause(rl_report *report, const char *cause);

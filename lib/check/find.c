@@ -96,6 +96,19 @@ static int run_pttls(rl_client *client, struct page *page, rl_report *report)
     return status;
 }
 
+/* A script scans only the shard that runs it. Endpoints with several shards show no replication id; under trust all, which does
+ * not ask for that, any sign of a proxy counts. */
+static bool may_miss_shards(const struct rli_voter *voter, const char *shard_key)
+{
+    const struct rli_node *node = rli_voter_route(voter, shard_key, shard_key ? strlen(shard_key) : 0);
+    const struct rli_greeting *greeting = rli_node_greeting(node);
+
+    if (voter->url->kind == RLI_URL_SENTINEL || rli_voter_shard_count(voter) > 1 || rli_node_state(node) != RLI_NODE_READY)
+        return false;
+    return (voter->only && greeting->cluster) ||
+           (voter->servers->env->trust ? !greeting->sight.has_replid : !rli_node_is_direct(node));
+}
+
 static int scan(rl_client *client, const char *pattern, const char *shard_key, uint64_t cursor, struct page *page,
                 rl_report *report)
 {
@@ -110,6 +123,8 @@ static int scan(rl_client *client, const char *pattern, const char *shard_key, u
         status = run_pttls(client, page, report);
     for (size_t i = 0; i < page->count && page->candidates[i].op; i++)
         rli_op_free(page->candidates[i].op);
+    if (status == RL_OK && report && may_miss_shards(&engine->voters[page->said.node], shard_key))
+        rli_report_set_text(report, page->said.node, "if this deployment has several shards, only one was searched");
     return status;
 }
 

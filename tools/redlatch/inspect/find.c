@@ -75,6 +75,7 @@ int find_names(rl_client *client, const char *pattern, rl_report *report, struct
     int code = 0;
 
     do {
+        rl_node_result result = {.size = sizeof result};
         uint64_t cursor = 0;
         int rc;
         do
@@ -83,6 +84,8 @@ int find_names(rl_client *client, const char *pattern, rl_report *report, struct
         if (rc) {
             failed++;
             code = say_failure("locks may be missing", rc, report);
+        } else if (rl_report_node(report, node, &result) == RL_OK && *result.text) {
+            say("locks may be missing: %s: %s", result.node, result.text);
         }
     } while (++node < rl_report_count(report));
     names_sort(ret);
