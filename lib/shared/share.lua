@@ -235,7 +235,7 @@ local function admit(list, own)
     end
     if redis.pcall('ZREM', queue, entry) ~= 1 then return end
     if heard > 0 then
-      put(list, reservation_of(entry), mode, math.min(string.match(entry, '\n(%d+)'), left or MOST_RESERVED_MS))
+      put(list, reservation_of(entry), mode, math.min(tonumber(string.match(entry, '\n(%d+)')), left or MOST_RESERVED_MS))
       admitted, polled = admitted + 1, polled or left
     end
   end
@@ -262,7 +262,7 @@ local function refusal(list, mode, line, own, may_move)
       local bit = permit % 32
       local word = 3 + (permit - bit) / 32
       for k = #reply + 1, word do reply[k] = 0 end
-      reply[word] = reply[word] + 2 ^ bit -- no two lines have the same permit (HL3)
+      reply[word] = reply[word] + math.floor(2 ^ bit) -- no two lines have the same permit (HL3)
     end
   end
   reply[#reply + 1] = who

@@ -27,7 +27,7 @@ local function pass(key, queue)
       if redis.pcall('ZREM', queue, place) ~= 1 then break end
       local name, ms, wanted, token = string.match(place, '^([^\n]+)\n(%d+)(%+?) ?(.*)$')
       local given = token ~= '' and not left
-      if left then ms = string.format('%.0f', math.min(ms, left)) end
+      if left then ms = string.format('%.0f', math.min(tonumber(ms), left)) end
       local failed = redis.pcall('SET', key, given and token or '~' .. name, 'PX', ms).err
       given = given and not failed
       local prefix = given and wanted ~= '' and (string.match(name, ' (.*)redlatch%-wake:') or '')
