@@ -20,6 +20,7 @@ end
 --#include hand_over
 --#include holder
 --#include overdue
+--#include try_publish
 --#include next_fence
 --#include raise_counters
 
@@ -431,16 +432,18 @@ end
 -- Keeps the waiter's entry in the queue until it is admitted. The arguments are those of wait.lua; token, ms and canary are
 -- not used. Returns {2, the permit or 0} if the waiter has a reservation, or else {0, ms left, waiters ahead, holder}.
 function operations.wait(entry, _, _, waited, queue_ms, due, _, former)
-  local unheard = not former and string.match(entry, ' ([^\n]+)\n%d+ @')
-  if unheard then redis.call('PUBLISH', unheard, '') end
+  local denial = not former and string.find(entry, '\n%d+ @') and try_publish(entry)
+  if denial then return denial end
   local list, own, permits = load_list(KEYS[1]), reservation_of(entry), permits_of(entry)
   if former then redis.call('ZREM', queue, former) end
   local reserved = find(list, own) or former and remove(list, reservation_of(former))
   local first
   if not reserved and (redis.call('EXISTS', queue) == 1 or not vacancy(list, entry)) then
-    local time = redis.call('TIME')
+    local time, queue_left = redis.call('TIME'), redis.call('PTTL', queue)
+    denial = queue_left == -2 and try_publish(entry)
+    if denial then return denial end
     redis.call('ZADD', queue, 'NX', string.format('%.0f', time[1] * 1000000 + time[2] - waited), entry)
-    if redis.call('PTTL', queue) < tonumber(queue_ms) then redis.call('PEXPIRE', queue, queue_ms) end
+    if queue_left < tonumber(queue_ms) then redis.call('PEXPIRE', queue, queue_ms) end
     first = due == '1' and living(queue)
     local rank = first and redis.call('ZRANK', queue, entry) or 0
     if rank > 0 and is_overdue(list, first) then return {0, WINDOW_MS, drop_ahead(queue, rank, first), ''} end

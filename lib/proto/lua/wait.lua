@@ -21,13 +21,14 @@
 --#include hand_over
 --#include holder
 --#include overdue
+--#include try_publish
 
 local name, reserve = string.match(ARGV[1], '^([^\n]+)\n0?(%d+)')
 local count, reservation = #KEYS / 2, '~' .. name
 
 -- A waiter that polls is refused unless it may publish: the queue would stall after each of its turns.
-local unheard = not ARGV[8] and string.match(ARGV[1], ' ([^\n]+)\n%d+ @')
-if unheard then redis.call('PUBLISH', unheard, '') end
+local denial = not ARGV[8] and string.find(ARGV[1], '\n%d+ @') and try_publish(ARGV[1])
+if denial then return denial end
 
 local function wait(key, queue)
   local value = redis.call('GET', key)
@@ -36,11 +37,14 @@ local function wait(key, queue)
   local first
   local opening = not mine and not rank and opens_window(ARGV[1])
   if not mine and (value or opening or redis.call('EXISTS', queue) == 1) then
+    local queue_left = redis.call('PTTL', queue)
+    denial = queue_left == -2 and try_publish(ARGV[1])
+    if denial then return denial end
     if not rank then
       local time = redis.call('TIME')
       redis.call('ZADD', queue, string.format('%.0f', time[1] * 1000000 + time[2] - ARGV[4]), ARGV[1])
     end
-    if redis.call('PTTL', queue) < tonumber(ARGV[5]) then redis.call('PEXPIRE', queue, ARGV[5]) end
+    if queue_left < tonumber(ARGV[5]) then redis.call('PEXPIRE', queue, ARGV[5]) end
     first = living(queue)
     rank = redis.call('ZRANK', queue, ARGV[1]) or 0
     if value then return {0, redis.call('PTTL', key), rank, holder(value, key)} end
