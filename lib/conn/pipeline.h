@@ -295,6 +295,12 @@ static inline size_t rli_node_unsent(const struct rli_node *node)
     return rli_out_unsent(&node->out);
 }
 
+/* Returns the connection's shortest round trip, or 0. */
+static inline rli_span rli_node_distance(const struct rli_node *node)
+{
+    return node->conn.flow.distance;
+}
+
 /* Is the peer surely one server of Redis 6.2 or later, and no proxy? Both HELLO and CLIENT INFO must have shown that. */
 static inline bool rli_node_is_direct(const struct rli_node *node)
 {

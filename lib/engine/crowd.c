@@ -239,26 +239,36 @@ uint32_t rli_heat_stale_nodes(const struct rli_heat *heat, uint32_t hash, rli_in
     return slot->hash == hash && now < slot->stale_until ? slot->stale : 0;
 }
 
-/* Each contender draws for its share of the period, so that the queue as a whole opens about one window per period. Only the contenders that
- * have met a poller know of it, so they do not count on many others. */
-rli_span rli_heat_arrive(struct rli_heat *heat, uint32_t hash, uint64_t random, rli_instant now)
+/* A poller's chance is the share of time for which the lock is free, so each turn owes a part of its length, and a window is drawn
+ * with the odds that pay for that. The lock also stays free for the round trip that ends the window. Only the contenders that have met
+ * a poller know of it, so they do not count on many others. */
+rli_span rli_heat_arrive(struct rli_heat *heat, uint32_t hash, uint64_t random, uint32_t servers, rli_span round_trip,
+                         rli_instant now)
 {
-    static const struct policy {
-        rli_span window, period;
-        int64_t streak; /* no window before so many waits in a row */
+    struct policy {
+        rli_span shortest, longest; /* window */
+        int64_t divisor;            /* A turn owes its length divided by this. */
+        int64_t streak;             /* no window before so many waits in a row */
         int64_t most_contenders;
         int64_t fewest_turns; /* per window */
-    } probing = {20 * RLI_MS, 500 * RLI_MS, 16, UINT16_MAX, 8}, sharing = {50 * RLI_MS, 100 * RLI_MS, 2, 4, 3};
-    static const rli_span streak_ends_after = 10000 * RLI_MS;
+    };
+    /* Short windows keep hand-offs even, but below a millisecond the cost of opening them lowers the rate. With several servers they
+     * are long, since a poller may ask those one after another. */
+    static const struct policy one_server = {RLI_MS, 10 * RLI_MS, 25, 16, UINT16_MAX, 4};
+    static const struct policy several_servers = {20 * RLI_MS, 20 * RLI_MS, 25, 16, UINT16_MAX, 8};
+    static const struct policy sharing = {50 * RLI_MS, 50 * RLI_MS, 2, 2, 4, 3};
+    static const rli_span longest_turn = 10000 * RLI_MS; /* A client that stays away for longer has not been waiting in a row. */
     struct rli_heat_slot *slot = occupy(heat, hash);
-    const struct policy *policy = now < slot->pollers_until ? &sharing : &probing;
-    rli_span since = rli_until(now, slot->arrived);
-    rli_span share = policy->period * rli_min(slot->ahead + 2, policy->most_contenders);
+    const struct policy *policy = now < slot->pollers_until ? &sharing : servers > 1 ? &several_servers : &one_server;
+    int64_t contenders = slot->ahead + 2;
+    rli_span since = rli_until(now, slot->arrived), turn = since / rli_min(contenders, policy->most_contenders);
+    rli_span owed = rli_min(turn / policy->divisor, policy->longest / policy->fewest_turns);
+    rli_span window = rli_max(owed * policy->fewest_turns, policy->shortest);
 
-    slot->streak = since > streak_ends_after ? 0 : (uint16_t)rli_min(slot->streak + 1, UINT16_MAX);
+    slot->streak = since > longest_turn * contenders ? 0 : (uint16_t)rli_min(slot->streak + 1, UINT16_MAX);
     slot->arrived = now;
     slot->ahead = 0;
     if (slot->streak < policy->streak)
         return 0;
-    return (rli_span)(random % (uint64_t)share) < rli_min(since, share / policy->fewest_turns) ? policy->window : 0;
+    return (rli_span)(random % (uint64_t)(window + round_trip)) < owed ? window : 0;
 }

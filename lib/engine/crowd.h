@@ -80,6 +80,7 @@ uint32_t rli_heat_stale_nodes(const struct rli_heat *heat, uint32_t hash, rli_in
 
 /* A wait begins. Returns for how long it is to leave the lock free when its turn comes; mostly 0. A busy queue never leaves it free
  * otherwise, and a client that polls leaves no trace until it has won once (S4.14). */
-rli_span rli_heat_arrive(struct rli_heat *heat, uint32_t hash, uint64_t random, rli_instant now);
+rli_span rli_heat_arrive(struct rli_heat *heat, uint32_t hash, uint64_t random, uint32_t servers, rli_span round_trip,
+                         rli_instant now);
 
 #endif

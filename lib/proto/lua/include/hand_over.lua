@@ -19,8 +19,9 @@ end
 -- Reserves the lock for the first living waiter, or sets it to that waiter's token, and tells the next one to watch. The
 -- key is written before anybody is told. If nobody is left, or anything goes wrong with the queue, the lock is freed (S4.9).
 local function pass(key, queue)
-  for place, left, score in living, queue do
+  for place, left in living, queue do
     if opens_window(place) then
+      tell(redis.pcall('ZRANGE', queue, '1', '1')[1] or '', 'next', '')
       local heard = tell(place, 'go', '')
       if heard ~= 0 or redis.pcall('ZREM', queue, place) ~= 1 then break end
     else
@@ -32,13 +33,11 @@ local function pass(key, queue)
       given = given and not failed
       local prefix = given and wanted ~= '' and (string.match(name, ' (.*)redlatch%-wake:') or '')
       local more = given and ' ' .. (prefix and prove(prefix .. 'redlatch-trust', token) or token) or ''
+      if not failed then alert_next(queue, left) end -- The server writes to the client that was told last first.
       local heard = left or tell(place, given and 'yours' or 'go', more)
-      if type(heard) == 'table' then redis.pcall('ZADD', queue, score, place) end
+      if type(heard) == 'table' then redis.pcall('ZADD', queue, '0', place) end
       if failed or type(heard) == 'table' then break end
-      if heard > 0 then
-        alert_next(queue, left)
-        return
-      end
+      if heard > 0 then return end
     end
   end
   redis.call('DEL', key)

@@ -13,10 +13,13 @@ local function tell(place, word, more)
   return n and redis.pcall('PUBLISH', channel, word .. ' ' .. n .. more) or 0
 end
 
--- Returns the first entry whose waiter is alive, the ms it has left if it polls, and its score. Removes the entries before
--- it. PUBLISH also counts pattern subscribers, so its reply decides only where NUMSUB is denied.
+-- Returns the first entry whose waiter is alive, and the ms it has left if it polls. Removes the entries before
+-- it. PUBLISH also counts pattern subscribers, so its reply decides only where NUMSUB is denied. Usually the first
+-- waiter listens, which is found out without scores or pages.
 local function living(queue)
-  local size = 1
+  local size, head = 1, redis.pcall('ZRANGE', queue, '0', '0')[1]
+  local channel = head and not string.find(head, ' @', 1, true) and string.match(head, '^%d+ ([^\n]+)\n%d')
+  if not head or channel and redis.pcall('PUBSUB', 'NUMSUB', channel)[2] ~= 0 then return head end
   while true do
     local page, channels = redis.pcall('ZRANGE', queue, '0', tostring(size - 1), 'WITHSCORES'), {}
     if not page[1] then return end
@@ -31,7 +34,7 @@ local function living(queue)
       if channels[dead + 1] ~= '' and (left or counts[2 * dead + 2] or 1) > 0 then found = place else dead = dead + 1 end
     end
     if dead > 0 and redis.pcall('ZREMRANGEBYRANK', queue, '0', tostring(dead - 1)) ~= dead then return end
-    if found then return found, left, page[2 * dead + 2] end
+    if found then return found, left end
     size = math.min(size * 8, 512)
   end
 end
