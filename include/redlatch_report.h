@@ -59,7 +59,7 @@ enum rl_hint {
     RL_HINT_PROTECTED_MODE = 27,        /* the server has no password, and accepts only local clients. Since 0.6 */
     /* Since 0.7: */
     RL_HINT_SOCKET_PERMISSION = 28, /* this process may not open the unix socket */
-    RL_HINT_NO_BACKEND = 29,        /* an address that has worked before closes new connections without a reply */
+    RL_HINT_NO_BACKEND = 29,        /* new connections are closed without a reply, and TLS is not the reason */
     RL_HINT_EVICTION = 30           /* with RL_NODE_GRACE: the server has lost its canary without a restart or failover */
 };
 

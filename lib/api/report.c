@@ -61,7 +61,7 @@ const char *rl_strhint(int hint)
         [RL_HINT_PROTECTED_MODE] = "the server accepts only local clients: give it a password and add that to the URL, or set "
                                    "protected-mode no on a trusted network",
         [RL_HINT_SOCKET_PERMISSION] = "check the server's unixsocketperm, the socket's directories, and this user's groups",
-        [RL_HINT_NO_BACKEND] = "this address has worked before: if it is a proxy, check its backend",
+        [RL_HINT_NO_BACKEND] = "connections are accepted but not served: if this is a proxy, check its backend",
         [RL_HINT_EVICTION] =
             "its canary was lost without a restart, as by a flush or by eviction: maxmemory-policy must be noeviction",
     };

@@ -114,6 +114,8 @@ static int hint_of_connecting(const struct rli_failure *failure, const struct rl
     if ((failure->sys_errno == EACCES || failure->sys_errno == EPERM) &&
         !failure->words_len) /* With TCP, a local policy forbids it. */
         return node->url->path ? RL_HINT_SOCKET_PERMISSION : RL_HINT_NONE;
+    if (failure->sys_errno == ECONNRESET) /* It was accepted, and reset before we had sent anything. */
+        return RL_HINT_NO_BACKEND;
     if (failure->step == RLI_STEP_RESOLVE && failure->sys_errno == ETIMEDOUT)
         return RL_HINT_SLOW_RESOLVER;
     if (node->origin && !node->target)
