@@ -4,7 +4,7 @@
  * The second group joins when the first is in full swing. Turns are counted, not timed: a case ends as soon as all have their share. */
 #include "real.h"
 
-enum { GROUP = 3, HOLD_MS = 2, WARM_UP_TURNS = 60, FEWEST_TURNS = 25, MOST_MS = 40000 };
+enum { GROUP = 3, HOLD_MS = 2, POLLER_DISTANCE_MS = 2, WARM_UP_TURNS = 60, FEWEST_TURNS = 25, MOST_MS = 40000 };
 
 struct kind {
     int count;
@@ -12,13 +12,13 @@ struct kind {
     const char *login; /* "user:password@", or NULL */
     const char *names; /* one letter each; NULL = "a". A contender takes all of them ... */
     bool one_each;     /* ... or the i-th */
-    bool plain;        /* SET NX PX and compare-and-delete on the first server, like version 0.1 */
+    int plain;         /* SET NX PX and compare-and-delete on so many servers, one after another */
 };
 
 struct contender {
     pthread_t thread;
     rl_client *client;
-    ts_conn *conn;
+    ts_conn *conns[3];
     struct kind kind;
     int index;
     atomic_int turns;
@@ -55,14 +55,23 @@ static void *poll_plainly(void *arg)
     struct contender *c = arg;
     unsigned seed = (unsigned)c->index;
 
-    while (!ending && ts_conn_command(c->conn, "SET rl:a %d NX PX %d", c->index, LONG)) {
-        if (reply_type(c->conn) != REDIS_REPLY_STATUS) {
-            ts_sleep_ms(5 + rand_r(&seed) % 196);
-            continue;
+    while (!ending) {
+        int votes = 0;
+
+        for (int i = 0; i < c->kind.plain; i++) {
+            if (i)
+                ts_sleep_ms(POLLER_DISTANCE_MS);
+            votes += ts_conn_command(c->conns[i], "SET rl:a %d NX PX %d", c->index, LONG) &&
+                     reply_type(c->conns[i]) == REDIS_REPLY_STATUS;
         }
-        work(c, "a", 1);
-        if (ts_conn_command(c->conn, "EVAL %s 1 rl:a %d", release, c->index))
-            reply_type(c->conn);
+        bool won = 2 * votes > c->kind.plain;
+        if (won)
+            work(c, "a", 1);
+        for (int i = 0; votes && i < c->kind.plain; i++)
+            if (ts_conn_command(c->conns[i], "EVAL %s 1 rl:a %d", release, c->index))
+                reply_type(c->conns[i]);
+        if (!won)
+            ts_sleep_ms(5 + rand_r(&seed) % 196);
     }
     return NULL;
 }
@@ -114,7 +123,8 @@ static void join_in(struct contender *c, int first, const struct kind *kind)
         c[i].kind = *kind;
         c[i].index = i;
         c[i].client = kind->plain ? NULL : client_of(kind);
-        c[i].conn = kind->plain ? ts_conn_tcp(ts_server_port(P1)) : NULL;
+        for (int k = 0; k < kind->plain; k++)
+            c[i].conns[k] = ts_conn_tcp(ts_server_port(p.at[k]));
         ts_equal(pthread_create(&c[i].thread, NULL, kind->plain ? poll_plainly : take_turns, &c[i]), 0);
     }
 }
@@ -161,8 +171,8 @@ static void share(const struct kind *first, const struct kind *second)
         rl_client_stop(c[i].client);
         pthread_join(c[i].thread, NULL);
         rl_client_free(c[i].client);
-        if (c[i].conn)
-            ts_conn_close(c[i].conn);
+        for (int k = 0; k < c[i].kind.plain; k++)
+            ts_conn_close(c[i].conns[k]);
     }
     ts_equal(overlaps, 0);
     ts_check(!rounds, "one of %d contenders got %d of %d turns", count, least, total);
@@ -204,13 +214,19 @@ static void without_the_right_to_any_channel(void **state)
 static void a_queue_joins_pollers(void **state)
 {
     (void)state;
-    share(&(struct kind){.count = 2, .plain = true}, &(struct kind){.count = 2, .order = "0"});
+    share(&(struct kind){.count = 2, .plain = 1}, &(struct kind){.count = 2, .order = "0"});
 }
 
 static void pollers_join_a_queue(void **state)
 {
     (void)state;
-    share(&(struct kind){.count = GROUP, .order = "0"}, &(struct kind){.count = 2, .plain = true});
+    share(&(struct kind){.count = GROUP, .order = "0"}, &(struct kind){.count = 2, .plain = 1});
+}
+
+static void a_poller_asks_three_servers_in_turn(void **state)
+{
+    (void)state;
+    share(&(struct kind){.count = GROUP, .order = "012"}, &(struct kind){.count = 1, .plain = 3});
 }
 
 static void two_names_beside_single_ones(void **state)
@@ -244,6 +260,7 @@ int main(void)
         REAL_TEST(without_the_right_to_any_channel),
         REAL_TEST(a_queue_joins_pollers),
         REAL_TEST(pollers_join_a_queue),
+        REAL_TEST(a_poller_asks_three_servers_in_turn),
         REAL_TEST(two_names_beside_single_ones),
         REAL_TEST(three_names_beside_uncontended_ones),
     };

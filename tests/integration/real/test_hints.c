@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* test_hints.c - the hint for each error text of Redis 6 to 8 and Valkey. */
+/* test_hints.c - the hint for each error text of Redis 6 to 8 and Valkey, and for failures without a text. */
 #include "hostile.h"
 #include "real.h"
+
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define IN_SCRIPT_6                                                                                                                \
     "ERR Error running script (call to f_0123456789abcdef0123456789abcdef01234567): @user_script:9: @user_script: 9: "
@@ -57,9 +61,117 @@ static void each_text_gets_its_hint(void **state)
     rl_report_free(report);
 }
 
+static int hint_of_failure(rl_client *client)
+{
+    rl_report *report = new_report();
+
+    assert_true(rl_inspect(client, "job", 3, report) < 0);
+    int hint = said(report, 0).hint;
+    rl_report_free(report);
+    return hint;
+}
+
+static void a_dead_backend_is_not_blamed_on_tls(void **state)
+{
+    ts_server *server = ts_server_start(NULL);
+    ts_proxy *proxy = ts_proxy_to(server);
+    rl_client *old = patient(ts_proxy_url(proxy)), *fresh = patient(ts_proxy_url(proxy));
+
+    (void)state;
+    ts_equal(rl_release(taken(old, "job", LONG)), RL_OK);
+    for (int i = 0; i < 64; i++) /* The proxy reads a request before it finds that it has no backend. */
+        ts_proxy_fault(proxy, NULL, 0, TS_RESET_BEFORE, 0);
+    assert_true(rl_inspect(old, "job", 3, NULL) < 0); /* This may still meet the old connection. */
+    ts_equal(hint_of_failure(old), RL_HINT_NO_BACKEND);
+    assert_non_null(strstr(rl_strhint(hint_of_failure(fresh)), "proxy"));
+    rl_client_free(old);
+    rl_client_free(fresh);
+    ts_proxy_stop(proxy);
+    ts_server_stop(server);
+}
+
+static void a_forbidden_socket_is_not_blamed_on_its_path(void **state)
+{
+    enum { NOBODY = 65534 };
+    ts_server *server = ts_server_start_with(&(ts_server_options){.unix_socket = true});
+    rl_client *client = patient(ts_server_url(server));
+    rl_report *report = new_report();
+    uid_t user = geteuid();
+
+    (void)state;
+    ts_equal(chmod(ts_server_path(server), 0), 0);
+    bool unprivileged = user != 0 || seteuid(NOBODY) == 0;
+    int rc = rl_inspect(client, "job", 3, report), hint = said(report, 0).hint;
+    ts_equal(seteuid(user), 0);
+    rl_report_free(report);
+    rl_client_free(client);
+    ts_server_stop(server);
+    if (!unprivileged)
+        skip();
+    ts_equal(rc, RL_E_NO_QUORUM);
+    ts_equal(hint, RL_HINT_SOCKET_PERMISSION);
+}
+
+static void a_lack_of_descriptors_is_not_blamed_on_the_url(void **state)
+{
+    static const char *const hosts[] = {"127.0.0.1", "localhost"}, *const causes[] = {"connect: ", "out of file descriptors"};
+    ts_server *server = ts_server_start(NULL);
+    rl_report *report = new_report();
+    struct rlimit limit;
+
+    (void)state;
+    ts_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    for (int i = 0; i < 2; i++) {
+        char url[64];
+        snprintf(url, sizeof url, "redis://%s:%d", hosts[i], ts_server_port(server));
+        rl_client *client = patient(url);
+        int lowest_free = dup(STDERR_FILENO);
+
+        close(lowest_free);
+        ts_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)lowest_free, limit.rlim_max}), 0);
+        int rc = rl_inspect(client, "job", 3, report);
+        ts_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+        ts_check(rc < 0 && strstr(said(report, 0).cause, causes[i]) && !said(report, 0).hint, "%s", rl_last_error());
+        rl_client_free(client);
+    }
+    rl_report_free(report);
+    ts_server_stop(server);
+}
+
+static void only_a_vanished_canary_suggests_eviction(void **state)
+{
+    ts_server *server = ts_server_start(NULL);
+    rl_options options = options_with(SOON, SOON);
+    rl_report *report = new_report();
+
+    (void)state;
+    options.trust = RL_TRUST_AUTO;
+    rl_client *client = client_with(ts_server_url(server), &options);
+    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    ts_del(server, "rl:redlatch-trust");
+    for (int i = 0; i < 2; i++) { /* The first call finds the loss, and the second its grace period. */
+        ts_equal(refused(client, "job", LONG, 0, report), RL_BUSY);
+        ts_equal(said(report, 0).hint, RL_HINT_EVICTION);
+    }
+    ts_server_restart(server);
+    ts_equal(rl_client_check(client, NULL), RL_OK);
+    ts_equal(refused(client, "job", LONG, 0, report), RL_BUSY);
+    ts_equal(said(report, 0).hint, RL_HINT_NONE);
+    rl_report_free(report);
+    rl_client_free(client);
+    ts_server_stop(server);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {REAL_TEST(each_text_gets_its_hint)};
+    const struct CMUnitTest tests[] = {
+        REAL_TEST(each_text_gets_its_hint),
+        REAL_TEST(a_dead_backend_is_not_blamed_on_tls),
+        REAL_TEST(a_forbidden_socket_is_not_blamed_on_its_path),
+        REAL_TEST(a_lack_of_descriptors_is_not_blamed_on_the_url),
+        REAL_TEST(only_a_vanished_canary_suggests_eviction),
+    };
 
+    ts_need_server();
     return ts_run_group("hints", tests, sizeof tests / sizeof *tests, NULL, NULL);
 }

@@ -444,7 +444,8 @@ static void a_cluster_without_replication_ids_is_named(void **state)
     ts_hostile_answer(node, "CLUSTER MYID", "$1\r\na\r\n");
     ts_hostile_answer(node, "INFO", "$10\r\nrun_id:abc\r\n");
     ts_hostile_answer(node, "TIME", "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n");
-    output_of((const char *[]){TOOL, "run", "-n", "-t", "600s", "--node-timeout=10s", "--urls", url, "job", "--", "true", NULL});
+    output_of((const char *[]){TOOL, "run", "-n", "-t", "600s", "--node-timeout=10s", "--trust=strict", "--urls", url, "job", "--",
+                               "true", NULL});
     contains(output, "no replication id");
     contains(output, "use redis://");
     ts_check(!strstr(output, "NOPERM"), "%s", output);

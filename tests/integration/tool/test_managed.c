@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: MIT */
+/* test_managed.c - each kind of INFO that managed services show, checked against the table in docs/servers.md.
+ *
+ * A service is imitated by a proxy that answers INFO and CLUSTER SLOTS itself, in front of a real server. */
+#include "tool.h"
+
+#include "proxy.h"
+#include "redlatch.h"
+
+enum { BUSY = 75, DENIED = 77, LEASE = 600000 };
+enum ids { BOTH, RUN_ID, RUN_ID_0, NONE, REFUSED, KINDS };
+enum failover { NO_LOCK, DETECTED, UNDETECTED };
+
+static const struct {
+    const char *name;          /* as in the table */
+    enum failover failover[2]; /* with redis:// and with redis+cluster:// */
+} kinds[KINDS] = {
+    [BOTH] = {"both", {DETECTED, DETECTED}},
+    [RUN_ID] = {"run id", {DETECTED, DETECTED}},
+    [RUN_ID_0] = {"`run_id:0`", {UNDETECTED, NO_LOCK}},
+    [NONE] = {"none", {UNDETECTED, NO_LOCK}},
+    [REFUSED] = {"denied", {UNDETECTED, NO_LOCK}},
+};
+static const char *const schemes[] = {"redis://", "redis+cluster://"};
+
+/* ---- The imitation --------------------------------------------------------------------------- */
+
+static void answer_text(ts_proxy *proxy, const char *command, const char *text)
+{
+    char reply[200];
+
+    snprintf(reply, sizeof reply, "$%zu\r\n%s\r\n", strlen(text), text);
+    ts_proxy_answer(proxy, command, -1, reply);
+}
+
+/* Makes shards[which] one of `count` primaries with equal ranges of slots. */
+static void imitate(ts_proxy *const *shards, int count, int which, enum ids ids, int run_id)
+{
+    ts_proxy *proxy = shards[which];
+    char text[400];
+
+    ts_proxy_clear(proxy);
+    int length = snprintf(text, sizeof text, "*%d\r\n", count);
+    for (int i = 0; i < count; i++)
+        length += snprintf(text + length, sizeof text - (size_t)length,
+                           "*3\r\n:%d\r\n:%d\r\n*3\r\n$9\r\n127.0.0.1\r\n:%d\r\n$40\r\n%040d\r\n", i * 16384 / count,
+                           (i + 1) * 16384 / count - 1, ts_proxy_port(shards[i]), i + 1);
+    ts_proxy_answer(proxy, "CLUSTER SLOTS", -1, text);
+    snprintf(text, sizeof text, "%040d", which + 1);
+    answer_text(proxy, "CLUSTER MYID", text);
+    if (ids == REFUSED) {
+        ts_proxy_answer(proxy, "INFO", -1, "-NOPERM this user has no permissions to run the 'info' command\r\n");
+    } else if (ids != BOTH) {
+        snprintf(text, sizeof text, "run_id:%040d\r\n", run_id);
+        answer_text(proxy, "INFO server", ids == RUN_ID ? text : ids == RUN_ID_0 ? "run_id:0\r\n" : "redis_version:7.0.0\r\n");
+        answer_text(proxy, "INFO replication", "role:master\r\n");
+    }
+}
+
+/* Returns the URL, which the tool uses from now on. */
+static const char *use_endpoint(const ts_proxy *proxy, bool cluster)
+{
+    static char url[64];
+
+    snprintf(url, sizeof url, "%s127.0.0.1:%d", schemes[cluster], ts_proxy_port(proxy));
+    setenv("REDLATCH_URLS", url, 1);
+    return url;
+}
+
+/* Gives `replica` what one that lags would have: the canary, but no lock. */
+static void copy_canary(ts_server *replica)
+{
+    char key[64];
+
+    snprintf(key, sizeof key, "%s", ts_ok(server, "KEYS rl:redlatch-trust*"));
+    ts_ok(replica, "FLUSHALL");
+    ts_ok(replica, "SET %s %s", key, ts_ok(server, "GET %s", key));
+}
+
+#define TOOL_SAYS(command, ...) output_of((const char *[]){TOOL, command, "--node-timeout", "10s", __VA_ARGS__, NULL})
+#define TRY_LOCK(...) (TOOL_SAYS("lock", "-n", "-t", "10m", __VA_ARGS__), output_end)
+#define EXPECT(condition) ts_check(condition, "%s; status %d: %s", #condition, output_end, output)
+
+static bool said(const char *words)
+{
+    return strstr(output, words) != NULL;
+}
+
+static rl_client *new_client(const char *url)
+{
+    rl_options options;
+    rl_client *client = NULL;
+
+    rl_options_init(&options);
+    options.node_timeout_ms = SOON;
+    ts_equal(rl_client_new(url, &options, &client, NULL), RL_OK);
+    return client;
+}
+
+static int cycle(rl_client *client, const char *name)
+{
+    rl_lock *lock;
+    int rc = rl_acquire(client, name, LEASE, 0, &lock);
+
+    return rc ? rc : rl_release(lock);
+}
+
+/* ---- The table ------------------------------------------------------------------------------- */
+
+/* The first holder vanishes without a message, which the proxy would take for a reply. */
+static void check_acquires(void)
+{
+    EXPECT(TRY_LOCK("job") == 0);
+    struct tool waiter = start("lock", "--node-timeout", "10s", "-t", "10m", "job");
+    assert_true(ts_wait_present(server, "{rl:job}:queue", SOON));
+    ts_del(server, "rl:job");
+    ts_equal(end_of(&waiter), 0);
+    EXPECT(TRY_LOCK("--fence", "quorum", "fenced") == 0 && ts_exists(server, "{rl:fenced}:fence"));
+}
+
+static void check_warnings(enum ids ids)
+{
+    TOOL_SAYS("doctor", "--samples", "1", "--json");
+    EXPECT(said("no replication id") == (ids != BOTH) && said("+info") == (ids == REFUSED));
+    EXPECT(ids == BOTH || (output_end == 1 && said("fencing")));
+    TOOL_SAYS("doctor", "--samples", "1", "--json", "--trust", "all");
+    EXPECT(!said("no replication id"));
+    TOOL_SAYS("status", "--all");
+    EXPECT(output_end == 0 && said("only one was searched") == (ids != BOTH));
+}
+
+static void check_service(enum ids ids, bool cluster, ts_server *replica)
+{
+    ts_proxy *proxy = ts_proxy_to(server);
+
+    printf("%s with %s\n", kinds[ids].name, use_endpoint(proxy, cluster));
+    ts_ok(server, "FLUSHALL");
+    imitate(&proxy, 1, 0, ids, 1);
+    if (cluster && ids != BOTH)
+        EXPECT(TRY_LOCK("--trust", "strict", "job") == DENIED && said("trust = all"));
+    if (kinds[ids].failover[cluster] == NO_LOCK) {
+        EXPECT(TRY_LOCK("job") == DENIED && said("use redis://") && said("trust = all") && said("two holders"));
+        EXPECT(TRY_LOCK("--trust", "all", "job") == 0);
+    } else {
+        check_acquires();
+        check_warnings(ids);
+        copy_canary(replica);
+        imitate(&proxy, 1, 0, ids, 2);
+        ts_proxy_target(proxy, ts_server_port(replica));
+        EXPECT(TRY_LOCK("job") == (kinds[ids].failover[cluster] == DETECTED ? BUSY : 0));
+    }
+    ts_proxy_stop(proxy);
+}
+
+static void each_kind_of_info(void **state)
+{
+    ts_server *replica = ts_server_start(NULL);
+
+    (void)state;
+    for (enum ids ids = BOTH; ids < KINDS; ids++) {
+        check_service(ids, false, replica);
+        check_service(ids, true, replica);
+    }
+    ts_server_stop(replica);
+}
+
+/* Returns the row's kind as a bit, or 0 if the service's ids are unknown. */
+static unsigned check_row(const char *row)
+{
+    char urls[400], shown[40], detected[16], name[40];
+
+    ts_equal(sscanf(row, "|%*[^|]|%399[^|]|%39[^|]| %15[A-Za-z]", urls, shown, detected), 3);
+    for (enum ids ids = BOTH; ids < KINDS; ids++) {
+        enum failover claimed = strcmp(detected, "No") == 0 ? UNDETECTED : DETECTED;
+
+        snprintf(name, sizeof name, " %s ", kinds[ids].name);
+        if (strcmp(shown, name) != 0)
+            continue;
+        ts_check(strstr(urls, schemes[0]) || strstr(urls, schemes[1]), "no URL: %s", row);
+        for (int cluster = 0; cluster < 2; cluster++)
+            ts_check(!strstr(urls, schemes[cluster]) || kinds[ids].failover[cluster] == claimed, "wrong: %s", row);
+        return 1U << ids;
+    }
+    ts_check(strcmp(shown, " unknown ") == 0 && strcmp(detected, "Unknown") == 0, "a claim without a test: %s", row);
+    return 0;
+}
+
+static void the_manual_agrees(void **state)
+{
+    FILE *page = fopen(SERVERS_MD, "re");
+    char row[1000];
+    unsigned listed = 0;
+
+    (void)state;
+    assert_non_null(page);
+    for (bool in_table = false; fgets(row, sizeof row, page);) {
+        if (in_table && strncmp(row, "| ", 2) == 0)
+            listed |= check_row(row);
+        in_table = *row == '|' && (in_table || strstr(row, "| Ids in `INFO` |"));
+    }
+    fclose(page);
+    ts_equal(listed, (1U << KINDS) - 1);
+}
+
+/* ---- Run ids --------------------------------------------------------------------------------- */
+
+static void a_connected_client_rereads_the_run_id(void **state)
+{
+    enum { PAUSE_MS = 600 }; /* A failover is assumed to stop writes for half a second. */
+    ts_proxy *proxy = ts_proxy_to(server);
+    rl_client *client = new_client(use_endpoint(proxy, false));
+
+    (void)state;
+    ts_ok(server, "FLUSHALL");
+    imitate(&proxy, 1, 0, RUN_ID, 1);
+    ts_equal(cycle(client, "job"), RL_OK);
+    ts_sleep_ms(PAUSE_MS);
+    ts_equal(cycle(client, "job"), RL_OK);
+    ts_equal(ts_proxy_seen(proxy).connections, 1);
+    imitate(&proxy, 1, 0, RUN_ID, 2);
+    ts_sleep_ms(PAUSE_MS);
+    ts_equal(cycle(client, "job"), RL_BUSY);
+    ts_check(!strstr(rl_last_error(), "eviction"), "%s", rl_last_error());
+    rl_client_free(client);
+    ts_proxy_stop(proxy);
+}
+
+/* The tag {b} belongs to the first shard, and {a} to the second. */
+static void shards_need_run_ids_of_their_own(void **state)
+{
+    ts_server *second = ts_server_start(NULL);
+    ts_proxy *shards[] = {ts_proxy_to(server), ts_proxy_to(second)};
+    const char *url = use_endpoint(shards[0], true);
+
+    (void)state;
+    ts_ok(server, "FLUSHALL");
+    imitate(shards, 2, 0, RUN_ID, 1);
+    imitate(shards, 2, 1, RUN_ID, 2);
+    rl_client *client = new_client(url);
+    ts_equal(cycle(client, "{b}"), RL_OK);
+    ts_equal(cycle(client, "{a}"), RL_OK);
+    rl_client_free(client);
+
+    imitate(shards, 2, 1, RUN_ID, 1);
+    client = new_client(url);
+    ts_equal(cycle(client, "{b}"), RL_OK);
+    ts_equal(cycle(client, "{a}"), RL_E_AUTH);
+    ts_equal(cycle(client, "{b}"), RL_E_AUTH);
+    ts_check(strstr(rl_last_error(), "trust = all") && !strstr(rl_last_error(), "redis://"), "%s", rl_last_error());
+    rl_client_free(client);
+    ts_proxy_stop(shards[0]);
+    ts_proxy_stop(shards[1]);
+    ts_server_stop(second);
+}
+
+/* ---- Channels -------------------------------------------------------------------------------- */
+
+static bool has_polled_or_queued(void *arg)
+{
+    (void)arg;
+    return ts_exists(server, "{rl:job}:queue") || ts_calls(server, "evalsha") + ts_calls(server, "set") > 12;
+}
+
+/* S4.16 */
+static void waiters_poll_where_scripts_cannot_publish(void **state)
+{
+    static const char *const modes[] = {"--exclusive", "--shared"};
+
+    (void)state;
+    setenv("REDLATCH_URLS", ts_server_url(server), 1);
+    ts_ok(server, "ACL SETUSER default -publish");
+    for (int i = 0; i < 2; i++) {
+        ts_ok(server, "FLUSHALL");
+        EXPECT(TRY_LOCK("job") == 0);
+        ts_ok(server, "CONFIG RESETSTAT");
+        struct tool waiter = start("lock", "--node-timeout", "10s", "-t", "10m", modes[i], "job");
+        assert_true(ts_eventually(SOON, has_polled_or_queued, NULL));
+        assert_false(ts_exists(server, "{rl:job}:queue"));
+        ts_del(server, "rl:job");
+        ts_equal(end_of(&waiter), 0);
+    }
+    ts_ok(server, "ACL SETUSER default +publish");
+}
+
+TOOL_MAIN(3, "managed", ts_test(each_kind_of_info), ts_test(a_connected_client_rereads_the_run_id),
+          ts_test(waiters_poll_where_scripts_cannot_publish), ts_test(the_manual_agrees), ts_test(shards_need_run_ids_of_their_own))
