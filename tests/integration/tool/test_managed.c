@@ -63,7 +63,7 @@ static const char *use_endpoint(const ts_proxy *proxy, bool cluster)
     static char url[64];
 
     snprintf(url, sizeof url, "%s127.0.0.1:%d", schemes[cluster], ts_proxy_port(proxy));
-    setenv("REDLATCH_URLS", url, 1);
+    setenv("REDLATCH_URLS", url, 1); /* NOLINT(concurrency-mt-unsafe): no other thread reads it */
     return url;
 }
 
@@ -267,7 +267,7 @@ static void waiters_poll_where_scripts_cannot_publish(void **state)
     static const char *const modes[] = {"--exclusive", "--shared"};
 
     (void)state;
-    setenv("REDLATCH_URLS", ts_server_url(server), 1);
+    setenv("REDLATCH_URLS", ts_server_url(server), 1); /* NOLINT(concurrency-mt-unsafe): no other thread reads it */
     ts_ok(server, "ACL SETUSER default -publish");
     for (int i = 0; i < 2; i++) {
         ts_ok(server, "FLUSHALL");
