@@ -4,6 +4,7 @@
 
 #include "../tls/certs.h"
 #include "deployment.h"
+#include "proxy.h"
 
 #define start_bench(...) start("bench", "--json", __VA_ARGS__)
 #define UNTIL_STOPPED "--duration", "10m"
@@ -158,7 +159,9 @@ static void one_name_limits_the_rate(void **state)
     struct tool tool = start_bench("--names", "1", "--hold", "50ms", "--duration", "2s");
     finish(&tool, "\"}\n", 0);
     ts_check(figure(&tool, "locks") > 0 && figure(&tool, "locks_per_s") <= 20.5, "%s", tool.text);
-    ts_check(figure(&tool, "longest_gap_ms") >= 50 && strstr(tool.text, "too short"), "%s", tool.text);
+    ts_check(figure(&tool, "longest_gap_ms") >= 50 && !strstr(tool.text, "too short"), "%s", tool.text);
+    ts_check(figure(&tool, "clients") == 8 && figure(&tool, "duration_ms") >= 2000 && strstr(tool.text, ts_server_url(server)),
+             "%s", tool.text);
 }
 
 static void drill_is_clean(void **state)
@@ -178,23 +181,68 @@ static void drill_is_clean(void **state)
     ts_server_stop(own);
 }
 
-/* The first hold is longer than the outage, but ends during it. The second spans it. */
+/* The first lease ends during the outage, since it cannot be renewed. The second spans it. */
 static void drill_needs_a_hold_that_spans_the_outage(void **state)
 {
     (void)state;
     for (int spans = 0; spans < 2; spans++) {
         ts_server *own = ts_server_start(NULL);
-        struct tool tool = start_bench(UNTIL_STOPPED, "--urls", ts_server_url(own), "--names", "1", "--clients", "2", "--ttl",
-                                       "10m", "--hold", spans ? "10m" : "3s");
-        await_key(own, "rl:bench-*");
-        ts_sleep_ms(spans ? 0 : 1500);
-        ts_server_kill(own);
-        ts_sleep_ms(spans ? 1000 : 2200);
-        ts_server_restart(own);
-        for (int64_t end = ts_mono_ms() + SOON; ts_calls(own, "get") < 15; ts_sleep_ms(2))
-            ts_check(!ts_is_past(end), "no waiter polls in the grace period");
-        interrupt(&tool, 0);
+        ts_proxy *proxy = ts_proxy_to(own);
+        struct tool tool =
+            start_on_terminal(TOOL, "bench", "--json", UNTIL_STOPPED, "--urls", ts_proxy_url(proxy), "--names", "1", "--clients",
+                              "2", "--node-timeout", "10s", "--hold", "10m", "--ttl", spans ? "10m" : "3s");
+        await_progress(&tool, " 0 locks/s", false);
+        const char *key = await_key(own, "rl:bench-*");
+        ts_proxy_refuse(proxy, true);
+        ts_proxy_reset(proxy);
+        await_progress(&tool, " 0 errors", false);
+        assert_true(spans || ts_wait_absent(own, key, SOON));
+        ts_proxy_refuse(proxy, false);
+        if (spans)
+            await_scripts(own, 10);
+        else
+            await_progress(&tool, " 0 locks/s", false);
+        interrupt_on_terminal(&tool, 0);
         ts_check(strstr(tool.text, spans ? "\"note\":\"\"" : "too short"), "%s", tool.text);
+        ts_proxy_stop(proxy);
+        ts_server_stop(own);
+    }
+}
+
+static void open_gap_is_noted(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    struct tool tool = start_on_terminal(TOOL, "bench", "--json", UNTIL_STOPPED, "--urls", ts_server_url(own), "--clients", "1",
+                                         "--hold", "5ms", "--ttl", "10m");
+    await_progress(&tool, " 0 locks/s", false);
+    ts_ok(own, "FLUSHALL");
+    await_progress(&tool, " 0 locks/s", true);
+    ts_sleep_ms(1100); /* A shorter gap gets no note. */
+    interrupt_on_terminal(&tool, 0);
+    ts_check(strstr(tool.text, "had not resumed"), "%s", tool.text);
+    ts_server_stop(own);
+}
+
+/* The server is down at first. Then it grants locks, or under strict is in its grace period. */
+static void early_errors_count_as_time_but_not_as_the_cause(void **state)
+{
+    (void)state;
+    for (int strict = 0; strict < 2; strict++) {
+        ts_server *own = ts_server_start(NULL);
+        ts_server_kill(own);
+        struct tool tool =
+            start_on_terminal(TOOL, "bench", "--json", UNTIL_STOPPED, "--urls", ts_server_url(own), "--clients", "1", "--hold",
+                              "5ms", "--ttl", "10m", "--node-timeout", "10s", "--trust", strict ? "strict" : "all");
+        await_progress(&tool, " 0 errors", false);
+        ts_sleep_ms(500);
+        ts_server_restart(own);
+        for (int64_t end = ts_mono_ms() + SOON; strict && ts_calls(own, "get") < 6; ts_sleep_ms(10))
+            ts_check(!ts_is_past(end), "nobody waits in the grace period");
+        await_progress(&tool, " 0 locks/s", strict);
+        interrupt_on_terminal(&tool, strict ? 75 : 0);
+        ts_check(strict || figure(&tool, "max") >= 500, "%s", tool.text);
         ts_server_stop(own);
     }
 }
@@ -289,7 +337,8 @@ static void statuses_without_a_lock(void **state)
     ts_equal(run_tool("bench", "name"), 64);
 }
 
-TOOL_MAIN(6, "tool/bench", ts_test(drill_is_clean), ts_test(expired_handle_is_no_overlap), ts_test(sentinel_and_cluster),
+TOOL_MAIN(6, "tool/bench", ts_test(early_errors_count_as_time_but_not_as_the_cause), ts_test(open_gap_is_noted),
+          ts_test(drill_is_clean), ts_test(expired_handle_is_no_overlap), ts_test(sentinel_and_cluster),
           ts_test(control_has_overlaps), ts_test(one_server_keeps_its_data), ts_test(statuses_without_a_lock),
           ts_test(five_servers), ts_test(tls_with_a_password), ts_test(one_name_limits_the_rate), ts_test(control_has_stale_tokens),
           ts_test(long_hold_is_renewed_and_released), ts_test(drill_needs_a_hold_that_spans_the_outage))

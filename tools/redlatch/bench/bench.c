@@ -4,6 +4,7 @@
 #include "common/cause.h"
 #include "common/commands.h"
 #include "common/servers.h"
+#include "drill.h"
 #include "terminal/json.h"
 #include "terminal/say.h"
 #include "terminal/wrap.h"
@@ -23,8 +24,8 @@
 #include <time.h>
 #include <unistd.h>
 
-/* With holds of DRILL_MS, waiters look every POLL_MS: one that sleeps in a lost queue would not ask while the holder is still there. */
-enum { DRILL_MS = 1000, POLL_MS = 100, CAUSES = 16, STEPS = 64 };
+/* With holds of LONG_HOLD_MS, waiters look every POLL_MS: one that sleeps in a lost queue would not ask while the holder is still there. */
+enum { LONG_HOLD_MS = 1000, POLL_MS = 100, STALL_MS = 1000, WARM_NAMES = 64, NAME = 64, CAUSES = 16, STEPS = 64 };
 
 struct latencies {
     int64_t count, max, buckets[STEPS * 64]; /* of microseconds, with STEPS buckets for each power of two */
@@ -37,6 +38,7 @@ static struct worker {
     rl_lock *held;             /* from the grant until just before the release */
     int64_t granted_us;        /* of `held` */
     int64_t locks, failing_us; /* failing_us: when its errors began; 0 while the servers answer */
+    int64_t name, asked_us;    /* what it waits for, and since its first attempt; asked_us is 0 after a grant */
 } * workers;
 
 static struct name {
@@ -48,8 +50,12 @@ static uint64_t run_id;
 static int64_t start_us;
 static int stop_fd; /* readable once the run is to end */
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards tally, names and each worker's `held` */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;       /* guards tally, names and each worker's `held` */
+static pthread_cond_t start_changed = PTHREAD_COND_INITIALIZER; /* for tally.connected and start_us */
 static struct {
+    int connected;
+    char servers[4096];
+    bool stalled, failing; /* at the end, a client was waiting for a free lock, or getting errors */
     int64_t stop_us, gap_us, outage_us, errors, lost, overlaps, stale, counts[CAUSES];
     int64_t spanned_us; /* the longest outage that one hold has spanned */
     char causes[CAUSES][200];
@@ -162,8 +168,9 @@ static int take_turn(struct worker *worker, const rl_request *request, int64_t n
     rl_lock *lock;
 
     memcpy(fences_before, names[name].fences, (size_t)MAX(flags->permits, 1) * sizeof *fences_before);
+    worker->name = name;
+    worker->asked_us = worker->asked_us ? worker->asked_us : elapsed_us();
     pthread_mutex_unlock(&mutex);
-    int64_t began_us = elapsed_us();
     int rc = rl_acquire_with(worker->client, request, worker->report, &lock);
     int64_t ended_us = elapsed_us();
     pthread_mutex_lock(&mutex);
@@ -172,12 +179,13 @@ static int take_turn(struct worker *worker, const rl_request *request, int64_t n
     if (!flags->shared)
         check_grant(lock, name, fences_before);
     if (!tally.stop_us) {
-        record(&tally.acquire, ended_us - began_us);
+        record(&tally.acquire, ended_us - worker->asked_us);
         tally.gap_us = MAX(tally.gap_us, ended_us - names[name].granted_us);
         names[name].granted_us = MAX(names[name].granted_us, ended_us);
         worker->locks++;
     }
     end_outage(worker);
+    worker->asked_us = 0;
     worker->granted_us = ended_us;
     worker->held = lock;
     pthread_mutex_unlock(&mutex);
@@ -186,7 +194,7 @@ static int take_turn(struct worker *worker, const rl_request *request, int64_t n
     pthread_mutex_lock(&mutex);
     worker->held = NULL;
     pthread_mutex_unlock(&mutex);
-    began_us = elapsed_us();
+    int64_t began_us = elapsed_us();
     rc = rl_release_with(lock, 0, worker->report);
     ended_us = elapsed_us();
     pthread_mutex_lock(&mutex);
@@ -195,23 +203,51 @@ static int take_turn(struct worker *worker, const rl_request *request, int64_t n
     return rc;
 }
 
+static size_t write_name(char text[NAME], int64_t name)
+{
+    return (size_t)snprintf(text, NAME, "bench-%016" PRIx64 "-%" PRId64, run_id, name);
+}
+
+/* Reads the worker's first names, which connects it to their shards, and waits for the clock to start. */
+static void connect_and_wait(struct worker *worker, int64_t name)
+{
+    rl_node_result node = {.size = sizeof node};
+    char text[NAME];
+
+    for (int i = 0; i < WARM_NAMES && name < flags->names && !cancel_signal(); i++, name += flags->clients)
+        if (rl_inspect(worker->client, text, write_name(text, name), worker->report) < 0)
+            break;
+    pthread_mutex_lock(&mutex);
+    for (size_t i = 0; worker == workers && rl_report_node(worker->report, i, &node) == RL_OK; i++) {
+        size_t length = strlen(tally.servers);
+        snprintf(tally.servers + length, sizeof tally.servers - length, "%s%s", i ? "," : "", node.node);
+    }
+    if (++tally.connected == flags->clients)
+        pthread_cond_broadcast(&start_changed);
+    while (!start_us)
+        pthread_cond_wait(&start_changed, &mutex);
+    pthread_mutex_unlock(&mutex);
+}
+
 /* With more names than clients, a worker takes its own names in turn. */
 static void *work(void *argument)
 {
     struct worker *worker = argument;
     int64_t first = (worker - workers) % flags->names;
-    char text[64];
+    char text[NAME];
     rl_request request = {.size = sizeof request, .name = text, .ttl_ms = flags->ttl_ms, .wait_ms = RL_FOREVER, .fail_fast = 1};
 
     request.fence = flags->fence ? (uint32_t)flags->fence : RL_FENCE_NONE;
     request.shared = (uint32_t)flags->shared;
     request.permits = (uint32_t)flags->permits;
     request.renew = flags->hold_ms > flags->ttl_ms / 3;
-    request.on_event = flags->hold_ms >= DRILL_MS ? on_event : NULL;
     request.event_data = worker;
+    connect_and_wait(worker, first);
     for (int64_t name = first;; name = name + flags->clients < flags->names ? name + flags->clients : first) {
-        request.name_len = (size_t)snprintf(text, sizeof text, "bench-%016" PRIx64 "-%" PRId64, run_id, name);
+        request.name_len = write_name(text, name);
         pthread_mutex_lock(&mutex);
+        /* Events cost time, so short holds use them only to learn that the errors before the first lock are over. */
+        request.on_event = flags->hold_ms >= LONG_HOLD_MS || (worker->failing_us && !tally.acquire.count) ? on_event : NULL;
         int rc = take_turn(worker, &request, name);
         if (rc < 0)
             count_error(worker, rc, elapsed_us());
@@ -250,13 +286,26 @@ static void await_end(void)
     say_live(NULL);
 }
 
+static void stop_clock(void)
+{
+    pthread_mutex_lock(&mutex);
+    tally.stop_us = elapsed_us();
+    for (int64_t i = 0; i < flags->names; i++) /* a pause that has not ended */
+        tally.gap_us = MAX(tally.gap_us, tally.stop_us - names[i].granted_us);
+    for (const struct worker *worker = workers; worker < workers + flags->clients; worker++) {
+        int64_t due_us = MAX(worker->asked_us, names[worker->name].granted_us + flags->hold_ms * 1000);
+        tally.stalled |= worker->asked_us && tally.stop_us - due_us > STALL_MS * 1000L;
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
 /* Returns 0, or the errno of what could not be set up. */
 static int run_workers(void)
 {
     rl_options settings = *servers_settings();
     int error = 0, started = 0;
 
-    settings.check_ms = flags->hold_ms >= DRILL_MS ? POLL_MS : settings.check_ms;
+    settings.check_ms = flags->hold_ms >= LONG_HOLD_MS ? POLL_MS : settings.check_ms;
     if (!workers || !names || stop_fd < 0 || rl_report_new(&tally.failure) || getrandom(&run_id, sizeof run_id, 0) < 0)
         return errno;
     for (int64_t i = 0; i < flags->clients; i++)
@@ -264,41 +313,43 @@ static int run_workers(void)
             return ENOMEM;
     if (rl_client_log(workers->client, RL_MAX_NODES, RL_LOG_UNLISTED_SENTINELS))
         return ENOMEM;
-    pthread_mutex_lock(&mutex); /* so that they start together */
+    pthread_mutex_lock(&mutex);
     while (started < flags->clients && !(error = pthread_create(&workers[started].thread, NULL, work, &workers[started])))
         started++;
+    while (!error && tally.connected < started)
+        pthread_cond_wait(&start_changed, &mutex);
     start_us = elapsed_us();
+    pthread_cond_broadcast(&start_changed);
     pthread_mutex_unlock(&mutex);
     if (!error)
         await_end();
-    pthread_mutex_lock(&mutex);
-    tally.stop_us = elapsed_us();
-    for (int64_t i = 0; i < flags->names; i++) /* a pause that has not ended */
-        tally.gap_us = MAX(tally.gap_us, tally.stop_us - names[i].granted_us);
-    pthread_mutex_unlock(&mutex);
+    stop_clock();
     for (int i = 0; i < started; i++)
         rl_client_stop(workers[i].client);
     eventfd_write(stop_fd, 1);
-    for (int i = 0; i < started; i++)
+    for (int i = 0; i < started; i++) {
         pthread_join(workers[i].thread, NULL);
+        tally.failing |= workers[i].failing_us > names[workers[i].name].granted_us;
+    }
     say_notices(workers->client);
     return error;
 }
 
 /* ---- The results ---- */
 
-/* Why the absence of overlaps says nothing about a failover, or "". */
+/* Why the figures say less than they seem to, or "". */
 static const char *caveat(void)
 {
-    if (tally.overlaps || !tally.acquire.count)
+    if (tally.acquire.count && (tally.stalled || tally.failing))
+        return "Locking had not resumed when the run ended, so the pause may be longer than the longest gap. To test a failover, "
+               "use --drill.";
+    if (tally.overlaps || !tally.acquire.count || (flags->hold_ms < LONG_HOLD_MS && !tally.errors && !tally.lost))
         return "";
     bool contended = !flags->shared && flags->clients > flags->names * MAX(flags->permits, 1);
     bool missed = tally.errors && 2 * tally.spanned_us <= tally.outage_us; /* Workers see one outage with different lengths. */
-    if (flags->hold_ms < DRILL_MS || (contended && missed))
-        return "The holds were too short to show overlaps in a failover: --hold must be at least 1s, and one hold and its lease "
-               "(--ttl) must span the whole outage.";
-    return contended ? ""
-                     : "No client waited for another, so a failover would show no overlaps: use exclusive locks on fewer --names.";
+    if (flags->hold_ms < LONG_HOLD_MS || (contended && missed))
+        return "The holds were too short to show overlaps in a failover: use --drill.";
+    return contended ? "" : "No client waited for another, so a failover would show no overlaps: use --drill.";
 }
 
 static void print_figure(const char *key, const char *label, double value, int decimals, const char *unit)
@@ -329,6 +380,9 @@ static void print_figures(void)
 
     for (int64_t i = 0; i < flags->clients; i++)
         fewest = MIN(fewest, workers[i].locks);
+    flags->json ? json_text("servers", tally.servers) : (void)printf("%-18s %s\n", "servers", tally.servers);
+    print_figure("clients", "clients", (double)flags->clients, 0, "\n");
+    print_figure("duration_ms", "duration", (double)tally.stop_us / 1000, 0, " ms\n");
     print_figure("locks", "locks", (double)locks, 0, "\n");
     print_figure("locks_per_s", "locks per second", (double)locks * 1e6 / (double)tally.stop_us, 1, "\n");
     print_latencies("acquire_ms", "acquire", &tally.acquire);
@@ -378,9 +432,28 @@ static int conclude(int error)
     fflush(stdout);
     if (tally.overlaps || tally.stale)
         return 1;
-    if (!tally.acquire.count && !tally.rc)
+    if (!tally.acquire.count && !tally.failing)
         return say("bench: no lock was granted in time; 'redlatch doctor' shows a grace period"), EXIT_BUSY;
     return tally.acquire.count ? 0 : say_failure("bench", tally.rc, tally.failure);
+}
+
+static int measure(struct options *options)
+{
+    options->clients = options->clients ? options->clients : 8;
+    options->names = options->names ? options->names : options->clients;
+    flags = options;
+    stop_fd = eventfd(0, EFD_CLOEXEC);
+    workers = calloc((size_t)options->clients, sizeof *workers);
+    names = calloc((size_t)options->names, sizeof *names);
+    int code = conclude(run_workers());
+    for (int64_t i = 0; workers && i < options->clients; i++) {
+        rl_client_free(workers[i].client);
+        rl_report_free(workers[i].report);
+    }
+    rl_report_free(tally.failure);
+    free(workers);
+    free(names);
+    return code;
 }
 
 int bench_command(struct options *options)
@@ -390,28 +463,25 @@ int bench_command(struct options *options)
 
     if (*options->operands)
         return say("bench: takes no operands; see 'redlatch help bench'"), EXIT_USAGE;
+    if (options->drill &&
+        (options->clients || options->names || options->hold_ms || options->shared || options->permits || options->fence))
+        return say("bench: --drill cannot be combined with --clients, --names, --hold, --shared, --permits or --fence"), EXIT_USAGE;
     int code = servers_client(options, &client);
     if (code)
         return code;
     int64_t longest_ms =
-        servers_settings()->max_ttl_ms ? servers_settings()->max_ttl_ms - servers_settings()->lock_delay_ms : RL_MAX_TTL_MS;
-    options->ttl_ms = options->ttl_ms ? options->ttl_ms : MIN(10000, longest_ms);
-    options->names = options->names ? options->names : options->clients;
-    flags = options;
+        (servers_settings()->max_ttl_ms ? servers_settings()->max_ttl_ms : RL_MAX_TTL_MS) - servers_settings()->lock_delay_ms;
+    if (!options->ttl_ms)
+        options->ttl_ms = MIN(options->drill ? 60000 : 10000, longest_ms);
+    if (!options->duration_ms)
+        options->duration_ms = options->drill ? 600000 : 5000;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0)
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     cancel_on_signal(NULL);
-    stop_fd = eventfd(0, EFD_CLOEXEC);
-    workers = calloc((size_t)options->clients, sizeof *workers);
-    names = calloc((size_t)options->names, sizeof *names);
-    code = options->ttl_ms <= longest_ms ? conclude(run_workers()) : (say("bench: --ttl is above max_ttl_ms"), EXIT_USAGE);
-    for (int64_t i = 0; workers && i < options->clients; i++) {
-        rl_client_free(workers[i].client);
-        rl_report_free(workers[i].report);
-    }
-    rl_report_free(tally.failure);
-    free(workers);
-    free(names);
+    if (options->ttl_ms > longest_ms)
+        code = (say("bench: --ttl is above max_ttl_ms"), EXIT_USAGE);
+    else
+        code = options->drill ? drill_run(options, client, longest_ms) : measure(options);
     servers_close(client);
     return code;
 }

@@ -45,7 +45,7 @@ struct options {
     /* doctor */
     int64_t samples, clock_ms, pin;
     /* bench */
-    int64_t clients, names, hold_ms, duration_ms; /* names: 0 = one for each client */
+    int64_t clients, names, hold_ms, duration_ms, drill; /* 0 = not given */
     /* planned maintenance */
     const char *state, *group, *from;
     int64_t check;

@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: MIT */
+/* test_drill.c - the verdicts of `bench --drill` on real faults.
+ *
+ * usage: test_tool_drill [--quick]     --quick leaves out the cases that wait for a failover or a long grace period. */
+#include "deployment.h"
+#include "maintenance.h"
+#include "proxy.h"
+
+static struct tool drill;
+
+#define begin(urls, ...) begin_with((const char *[]){TOOL, "bench", "--drill", "--json", "--urls", urls, __VA_ARGS__, NULL})
+static void begin_with(const char **arguments)
+{
+    ts_time_limit(300);
+    drill = start_with(arguments);
+    await_text(&drill, "trigger the failover now");
+}
+
+static void expect(int status, const char *text)
+{
+    await_end(&drill);
+    ts_check(output_end == status, "status %d: %s", output_end, output);
+    check_output(status == 0   ? "\"verdict\":\"exclusive\""
+                 : status == 1 ? "\"verdict\":\"overlap\""
+                               : "\"verdict\":\"inconclusive\"");
+    ts_check((strstr(output, "\"overlaps\":0,") == NULL) == (status == 1), "%s", output);
+    check_output(text);
+}
+
+static void interrupt_and_expect(int status, const char *text)
+{
+    kill(drill.child.pid, SIGINT);
+    expect(status, text);
+}
+
+static void expect_pause(long least_ms)
+{
+    ts_check(strtol(strstr(output, "\"pause_ms\":") + strlen("\"pause_ms\":"), NULL, 10) >= least_ms, "%s", output);
+}
+
+/* Each round has a new client. */
+static void await_rounds(ts_server *on, int rounds)
+{
+    int64_t end = ts_mono_ms() + SOON, connections = ts_info_int(on, "total_connections_received") + rounds;
+
+    for (; ts_info_int(on, "total_connections_received") < connections; ts_sleep_ms(20))
+        ts_check(!ts_is_past(end), "no new client comes");
+}
+
+static void await_locks(ts_server *on, int more)
+{
+    int64_t end = ts_mono_ms() + SOON, keys = ts_dbsize(on) + more;
+
+    for (; ts_dbsize(on) < keys; ts_sleep_ms(20))
+        ts_check(!ts_is_past(end), "no new lock comes");
+}
+
+static bool is_linked(void *replica)
+{
+    return strcmp(ts_info(replica, "master_link_status"), "up") == 0;
+}
+
+static ts_server *start_replica(ts_server *primary)
+{
+    ts_server *replica = ts_server_start(NULL);
+
+    ts_ok(primary, "CONFIG SET repl-diskless-sync no");
+    ts_ok(replica, "REPLICAOF 127.0.0.1 %d", ts_server_port(primary));
+    ts_check(ts_eventually(SOON, is_linked, replica), "the replica has not synchronized");
+    return replica;
+}
+
+/* ---- exclusive ---- */
+
+static void crash(ts_deployment *d, int slot)
+{
+    ts_server *primary = ts_primary_at(d, slot);
+
+    ts_equal(client("trust", "--vouch", "--yes", "--urls", d->url), 0);
+    begin(d->url, "--ttl", "30s");
+    ts_await_replicas(d, primary);
+    ts_server_kill(primary);
+    expect(0, "the new primary is");
+    check_output("first error");
+    check_output("the servers are back");
+    check_output("grace period on");
+    check_output("locking has resumed\n");
+    expect_pause(30000);
+}
+
+static void crash_behind_sentinel(void **state)
+{
+    (void)state;
+    crash(ts_sentinel_start(&(ts_deployment_options){.replicas = 1, .detection_ms = 2000}), 0);
+}
+
+static void crash_of_each_shard(void **state)
+{
+    (void)state;
+    for (int shard = 0; shard < 3; shard++) {
+        ts_deployment *d = ts_cluster_start(&(ts_deployment_options){.replicas = 1, .detection_ms = 2000});
+        crash(d, shard * (TS_SLOTS - 1) / 2);
+        ts_deployment_stop(d);
+    }
+}
+
+static void crash_of_one_of_three(void **state)
+{
+    ts_servers three;
+
+    (void)state;
+    ts_servers_start(&three, 3, NULL);
+    begin(three.urls, "--ttl", "30s");
+    await_locks(three.at[1], 5);
+    ts_server_kill(three.at[1]);
+    expect(0, "no lock for 5 s from");
+}
+
+static void flush_under_strict(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    begin(ts_server_url(own), "--trust", "strict", "--max-ttl", "8s");
+    ts_ok(own, "FLUSHALL");
+    expect(0, "\"ttl_ms\":8000");
+    expect_pause(8000);
+}
+
+/* ---- overlap ---- */
+
+static void lagging_replica_under_trust_all(void **state)
+{
+    ts_deployment *d = ts_sentinel_start(&(ts_deployment_options){.replicas = 1, .detection_ms = 2000, .routed = true});
+    ts_server *primary = ts_primary_at(d, 0);
+
+    (void)state;
+    begin(d->url, "--trust", "all");
+    ts_cut(d, ts_host(d, primary), ts_host(d, ts_replica_of(d, primary, 0)));
+    await_locks(primary, 3);
+    ts_server_kill(primary);
+    expect(1, "granted to a long-lived client");
+}
+
+static void new_connections_reach_an_empty_primary(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(ts_server_start(NULL));
+
+    (void)state;
+    begin(ts_proxy_url(proxy), "--node-timeout", "10s");
+    ts_proxy_target(proxy, ts_server_port(ts_server_start(NULL)));
+    expect(1, "granted to a new client");
+}
+
+/* The overlap comes only after the second primary's grace period. */
+static void new_connections_reach_a_promoted_replica(void **state)
+{
+    ts_server *primary = ts_server_start(NULL), *replica = start_replica(primary);
+    ts_proxy *proxy = ts_proxy_to(primary);
+
+    (void)state;
+    begin(ts_proxy_url(proxy), "--ttl", "5s", "--node-timeout", "10s");
+    await_locks(replica, 3);
+    ts_ok(replica, "REPLICAOF NO ONE");
+    ts_proxy_target(proxy, ts_server_port(replica));
+    expect(1, "grace period on");
+}
+
+/* ---- inconclusive ---- */
+
+static void quiet_run(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+    int64_t began = ts_mono_ms();
+
+    (void)state;
+    begin(ts_server_url(own), "--node-timeout", "10s");
+    await_rounds(own, 2);
+    interrupt_and_expect(BUSY, "No failover was noticed");
+    check_output("appendonly is off");
+    check_output("\"ttl_ms\":60000,\"pause_ms\":0");
+    assert_string_equal(ts_ok(own, "KEYS *drill*"), "");
+    ts_check(ts_info_int(own, "total_commands_processed") < ts_mono_ms() - began, "over 1,000 commands a second");
+}
+
+static void faults_before_the_prompt(void **state)
+{
+    ts_servers three;
+
+    (void)state;
+    ts_servers_start(&three, 3, NULL);
+    ts_server_kill(three.at[2]);
+    begin(three.urls, "--trust", "strict", "--ttl", "8s");
+    await_rounds(three.at[0], 8);
+    interrupt_and_expect(BUSY, "o failover was noticed");
+    check_output("waiting to begin");
+}
+
+static void stall(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    begin(ts_server_url(own), "--ttl", "30s");
+    ts_server_pause(own);
+    await_text(&drill, "first error");
+    ts_sleep_ms(1000); /* With the node timeout, that makes 2 s. */
+    ts_server_resume(own);
+    await_text(&drill, "locking has resumed");
+    await_rounds(own, 5);
+    interrupt_and_expect(BUSY, "There were errors, but no failover");
+}
+
+static void outage_longer_than_the_ttl(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    begin(ts_server_url(own), "--ttl", "1s");
+    ts_save(own);
+    ts_server_kill(own);
+    ts_sleep_ms(1100);
+    ts_server_restart(own);
+    expect(BUSY, "had expired");
+}
+
+/* Without INFO, a replica that has the canary looks like its primary. */
+static void unnoticed_failover(void **state)
+{
+    ts_server *primary = ts_server_start(NULL), *replica = start_replica(primary);
+    ts_proxy *proxy = ts_proxy_to(primary);
+
+    (void)state;
+    ts_proxy_answer(proxy, "INFO", -1, "-NOPERM this user has no permissions to run the 'info' command\r\n");
+    begin(ts_proxy_url(proxy), "--ttl", "30s");
+    ts_proxy_target(proxy, ts_server_port(replica));
+    ts_proxy_reset(proxy);
+    ts_ok(primary, "SET last write");
+    assert_true(ts_wait_present(replica, "last", SOON));
+    ts_ok(replica, "REPLICAOF NO ONE");
+    await_locks(replica, 50);
+    interrupt_and_expect(BUSY, "clients cannot detect it");
+    check_output("+info");
+}
+
+/* The server is emptied while the drill knows it to be down, so its next new client could come first. */
+static void emptied_server_under_auto(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    begin(ts_server_url(own), "--ttl", "10s");
+    ts_server_kill(own);
+    await_text(&drill, "first error");
+    ts_sleep_ms(1000); /* A new client is due. */
+    ts_server_restart(own);
+    expect(BUSY, "kept nothing");
+    ts_check(!strchr(ts_ok(own, "GET " CANARY), '+'), "the server was marked as new");
+}
+
+static void lucky_failover_under_trust_all(void **state)
+{
+    ts_deployment *d = ts_cluster_start(&(ts_deployment_options){.replicas = 1});
+
+    (void)state;
+    begin(d->url, "--trust", "all");
+    ts_failover(d, ts_primary_at(d, 0));
+    expect(BUSY, "With trust = all");
+}
+
+static void interrupted_in_the_grace_period(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    begin(ts_server_url(own), "--ttl", "10m");
+    ts_save(own);
+    ts_server_restart(own);
+    await_text(&drill, "grace period on");
+    await_rounds(own, 3);
+    interrupt_and_expect(BUSY, "had not resumed");
+}
+
+static void no_lock_at_all(void **state)
+{
+    ts_server *own = ts_server_start((const char *const[]){"--requirepass", "secret", NULL});
+
+    (void)state;
+    ts_equal(client("bench", "--drill", "--clients", "8"), 64);
+    ts_equal(client("bench", "--drill", "--urls", ts_server_url(own)), 77);
+    ts_server_kill(own);
+    ts_equal(client("bench", "--drill", "--urls", ts_server_url(own), "--duration", "500ms"), BUSY);
+    check_output("verdict   inconclusive");
+    check_output("before every shard had granted");
+}
+
+int main(int argc, char **argv)
+{
+    enum { QUICK = 4 };
+    const struct CMUnitTest tests[] = {
+        ts_test(quiet_run),
+        ts_test(new_connections_reach_an_empty_primary),
+        ts_test(interrupted_in_the_grace_period),
+        ts_test(no_lock_at_all),
+        /* The rest is slow. */
+        ts_test(crash_of_each_shard),
+        ts_test(crash_behind_sentinel),
+        ts_test(crash_of_one_of_three),
+        ts_test(flush_under_strict),
+        ts_test(lagging_replica_under_trust_all),
+        ts_test(new_connections_reach_a_promoted_replica),
+        ts_test(faults_before_the_prompt),
+        ts_test(stall),
+        ts_test(outage_longer_than_the_ttl),
+        ts_test(unnoticed_failover),
+        ts_test(emptied_server_under_auto),
+        ts_test(lucky_failover_under_trust_all),
+    };
+    bool quick = argc > 1 && strcmp(argv[1], "--quick") == 0;
+
+    ts_need_server();
+    return ts_run_spread(8, "tool/drill", tests, quick ? QUICK : sizeof tests / sizeof *tests, start_server, stop_server);
+}

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: MIT */
+/* verdict.c - says what a drill has shown. A run without an overlap counts only if it would have found one. */
+#include "drill.h"
+
+#include "common/servers.h"
+#include "terminal/json.h"
+#include "terminal/say.h"
+#include "terminal/wrap.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+bool verdict_has_resumed(const struct drill *drill, int64_t for_ms)
+{
+    for (size_t i = 0; i < drill->shard_count; i++) {
+        const struct drill_shard *shard = &drill->shards[i];
+
+        if (!shard->resumed_at || shard->probed_at < MAX(shard->resumed_at, drill->event_at) + for_ms)
+            return false;
+    }
+    return drill->event_at != 0;
+}
+
+/* Returns why the absence of overlaps proves nothing, and what to change, or NULL. */
+static const char *doubt(const struct drill *drill)
+{
+    uint32_t trust = servers_settings()->trust ? servers_settings()->trust : RL_TRUST_AUTO;
+
+    if (!drill->ready_at)
+        return "The drill ended before every shard had granted a lock. Run 'redlatch doctor', or allow a longer --duration.";
+    if (!drill->event_at && drill->had_errors)
+        return "There were errors, but no failover was noticed. Let the drill run until the failover is over. If it was over, "
+               "clients cannot detect it with these servers and settings: run 'redlatch doctor', and use fencing tokens.";
+    if (!drill->event_at)
+        return "No failover was noticed. Trigger one after the prompt. If you did, clients cannot detect it with these servers "
+               "and settings: run 'redlatch doctor', and use fencing tokens.";
+    if (trust == RL_TRUST_ALL && drill->primary_changed)
+        return "The new primary happened to grant no held lock. With trust = all, one that lags will: set trust to auto or strict.";
+    if (!verdict_has_resumed(drill, 0))
+        return "Locking had not resumed for all clients when the drill ended. Let it end by itself, with a longer --duration if "
+               "needed.";
+    for (size_t i = 0; i < drill->shard_count; i++)
+        if (drill->shards[i].refused_at < drill->shards[i].failover_at)
+            return "The locks from before the failover had expired before a new client could try them. Use a --ttl well above "
+                   "the length of the outage.";
+    if (trust == RL_TRUST_AUTO && !drill->anchor_survived)
+        return "The servers kept nothing of the drill. Had a new client come first, it could have taken them for new servers and "
+               "got a held lock. Set trust to strict, or enable persistence.";
+    return NULL;
+}
+
+static void print_line(const char *label, const char *text)
+{
+    printf("%-9s ", label);
+    print_wrapped(stdout, text, 10, 10, terminal_columns(STDOUT_FILENO));
+}
+
+/* These findings concern failovers that may go worse than the one in the drill. */
+static void print_warnings(const struct drill *drill)
+{
+    rl_finding finding = {.size = sizeof finding};
+    char text[1024];
+
+    for (size_t i = 0; rl_report_finding(drill->findings, i, &finding) == RL_OK; i++) {
+        if (finding.severity < RL_SEVERITY_WARNING ||
+            (finding.code != RL_FINDING_NOT_DURABLE && finding.code != RL_FINDING_UNDETECTED_FAILOVER))
+            continue;
+        snprintf(text, sizeof text, "%s: %s; %s", *finding.server ? finding.server : finding.node, finding.text, finding.advice);
+        drill->options->json ? json_text(NULL, text) : print_line("warning", text);
+    }
+}
+
+static void print_pause(const struct drill *drill)
+{
+    bool is_over = true;
+    char text[200];
+
+    for (size_t i = 0; i < drill->shard_count; i++)
+        is_over &= !drill->shards[i].paused_at;
+    snprintf(text, sizeof text, "%s%.1f s. Any grace period in it lasts for %s, not for your application's ttl.",
+             is_over ? "" : "more than ", (double)drill->pause_ms / 1000,
+             servers_settings()->max_ttl_ms ? "max_ttl_ms" : "the drill's ttl");
+    print_line("pause", drill->pause_ms ? text : "none");
+}
+
+int verdict_print(const struct drill *drill)
+{
+    const char *verdict = "inconclusive", *reason = doubt(drill);
+    int code = EXIT_BUSY;
+
+    if (drill->overlaps) {
+        verdict = "overlap";
+        reason = "A lock had two holders at once. Run 'redlatch doctor', and protect your data with fencing tokens.";
+        code = 1;
+    } else if (!reason) {
+        verdict = "exclusive";
+        reason =
+            "No lock had two holders in this failover: a new client was refused locks from before it, and locking has resumed.";
+        code = 0;
+    }
+    if (drill->options->json) {
+        json_open(NULL, '{');
+        json_text("verdict", verdict);
+        json_text("reason", reason);
+        json_number("overlaps", drill->overlaps);
+        json_number("ttl_ms", drill->options->ttl_ms);
+        json_number("pause_ms", drill->pause_ms);
+        json_open("warnings", '[');
+        print_warnings(drill);
+        json_close(']');
+        json_close('}');
+    } else {
+        print_line("verdict", verdict);
+        print_line("", reason);
+        printf("overlaps  %lld\nttl       %g s\n", (long long)drill->overlaps, (double)drill->options->ttl_ms / 1000);
+        print_pause(drill);
+        print_warnings(drill);
+    }
+    return code;
+}
