@@ -82,8 +82,6 @@ int main(int argc, char **argv)
         .exit_lost = EXIT_LOST,
         .status_fd = -1,
         .samples = 200,
-        .clients = 8,
-        .duration_ms = 5000,
     };
     const char *name = argc > 1 ? argv[1] : "";
 
