@@ -10,10 +10,12 @@
 static const rli_span poll_interval = 25 * RLI_MS, replication_limit = 2000 * RLI_MS;
 static const rli_span failover_limit = 10000 * RLI_MS; /* A cluster abandons a manual failover after 5 s. */
 static const rli_span limit_after_failure = 2000 * RLI_MS, settling_limit = 5000 * RLI_MS;
+static const rli_span naming_limit = 25000 * RLI_MS; /* This leaves time for the proof before the marker expires. */
 static const char earlier_failover[] = "an earlier failover was under way, or no client had noticed it";
 
 struct shard {
     struct rli_primary primary;
+    struct rli_primary successor; /* Its port is 0 until one is seen. */
     struct rli_group group;
     struct rli_saved_canary saved;
     char failure[sizeof((struct rli_maintenance *)0)->why]; /* This is why M5 has failed, or empty. */
@@ -216,12 +218,47 @@ static const struct rli_primary *listed_successor(struct rli_maintenance *m, str
     return primaries == 1 ? successor : NULL;
 }
 
+/* A single Sentinel gives the new epoch with the old address until the other replicas have synchronized (T15). */
+static bool names_old_address(const struct rli_maintenance *m, const struct shard *shard, struct rli_primary named)
+{
+    named.epoch = shard->primary.epoch;
+    return m->url->kind == RLI_URL_SENTINEL && rli_url_sentinel_count(m->url) == 1 && rli_same_primary(&named, &shard->primary);
+}
+
+/* Sets shard->successor if exactly one of the working replicas has become a primary. */
+static void find_promoted(struct rli_maintenance *m, struct shard *shard)
+{
+    struct rli_member *members = shard->group.members;
+    uint32_t count = 0, promoted = 0;
+
+    for (uint32_t i = 1; i < shard->group.count; i++) {
+        if (!*members[i].run_id)
+            continue;
+        rli_member_read(&members[i], m);
+        if (members[i].info.primary) {
+            promoted = i;
+            count++;
+        }
+    }
+    if (count == 1)
+        shard->successor = members[promoted].address;
+}
+
+/* The proof has to wait until clients are sent to the successor, but the demotion may not be able to. */
 static const struct rli_primary *successor_of(struct rli_maintenance *m, struct shard *shard, rli_instant since)
 {
     if (is_plain(m))
         return listed_successor(m, &shard->group);
     const struct rli_primary *named = rli_voter_primary(m->voter, shard->saved.key, since);
-    return named && !rli_same_primary(named, &shard->primary) ? named : NULL;
+    if (!named || rli_same_primary(named, &shard->primary))
+        return NULL;
+    if (!names_old_address(m, shard, *named))
+        return named;
+    if (!shard->successor.port)
+        find_promoted(m, shard);
+    if (shard->successor.port && m->cannot_wait && m->cannot_wait(m, &shard->successor))
+        shard->sealed = m->demote(m, shard->successor);
+    return NULL;
 }
 
 /* This keeps m->why. */
@@ -234,6 +271,12 @@ static void demote(struct rli_maintenance *m, struct shard *shard)
     if (named)
         shard->sealed = m->demote(m, *named);
     memcpy(m->why, why, sizeof why);
+}
+
+static void demote_with_retries(struct rli_maintenance *m, struct shard *shard)
+{
+    for (demote(m, shard); m->must_retry && m->must_retry(m); demote(m, shard))
+        rli_drive_until(m, rli_add(rli_now(), 4 * poll_interval));
 }
 
 /* A demotion before M6's reading can make the old primary load its successor's data, which erases what the proof needs. */
@@ -324,7 +367,7 @@ static bool outwait_clock(struct rli_maintenance *m, struct shard *shard, struct
         return false;
     rli_instant until = rli_add(rli_now(), wait);
     if (wait)
-        demote(m, shard);
+        demote_with_retries(m, shard);
     rli_drive_until(m, until);
     return true;
 }
@@ -375,10 +418,10 @@ static int finish_shard(struct rli_maintenance *m, struct shard *shard, struct r
     char name[RLI_ENDPOINT];
 
     shard->done = true;
+    shard->successor = successor;
     rli_name_address(&successor, name);
     bool skipped = restore_shard(m, shard, &successor) || (!*shard->failure && another_run_restores(m, shard, &successor));
-    for (demote(m, shard); m->must_retry && m->must_retry(m); demote(m, shard))
-        rli_drive_until(m, rli_add(rli_now(), 4 * poll_interval));
+    demote_with_retries(m, shard);
     if (!skipped) {
         rli_say(m, "%s is the new primary, and the grace period was not skipped: %s", name, m->why);
         return RL_BUSY;
@@ -393,10 +436,22 @@ static int finish_shard(struct rli_maintenance *m, struct shard *shard, struct r
     return RL_OK;
 }
 
+static int give_up_on_naming(struct rli_maintenance *m, struct shard *shard)
+{
+    char name[RLI_ENDPOINT];
+
+    if (m->demote)
+        (void)m->demote(m, shard->successor);
+    rli_name_address(&shard->successor, name);
+    rli_say(m, "%s is the new primary, and the grace period was not skipped: the Sentinel is still waiting for the other replicas",
+            name);
+    return RL_BUSY;
+}
+
 /* Waits for the first failover, and then also deals with those that have happened meanwhile. */
 static int follow(struct rli_maintenance *m, struct shard *shards, uint32_t count, rli_span limit)
 {
-    rli_instant since = rli_now(), until = rli_add(since, limit);
+    rli_instant since = rli_now();
     int status = RL_OK;
     uint32_t seen = 0, before;
 
@@ -413,9 +468,11 @@ static int follow(struct rli_maintenance *m, struct shard *shards, uint32_t coun
             if (successor && finish_shard(m, shard, *successor) != RL_OK)
                 status = RL_BUSY;
         }
-    } while (seen ? seen > before && seen < count : rli_now() < until);
+    } while (seen ? seen > before && seen < count : rli_now() < rli_add(since, shards->successor.port ? naming_limit : limit));
     if (seen)
         return status;
+    if (shards->successor.port)
+        return give_up_on_naming(m, shards);
     rli_say(m, "no failover was seen within %lld s; a later one will have a grace period", (long long)rli_to_ms_ceil(limit) / 1000);
     return RL_BUSY;
 }
@@ -539,6 +596,8 @@ int rli_around_failover(struct rli_maintenance *m)
     if (!shards)
         m->obstacle(m);
     int status = m->review(m) ? hand_over(m, shards, count) : RL_BUSY;
+    if (shards && shards->successor.port && m->check_result)
+        m->check_result(m, &shards->successor);
     rli_free(shards);
     return status;
 }

@@ -68,6 +68,8 @@ struct rli_maintenance {
     bool (*cannot_wait)(struct rli_maintenance *m, const struct rli_primary *successor);
     bool (*must_retry)(struct rli_maintenance *m);
     bool (*demote)(struct rli_maintenance *m, struct rli_primary successor);
+    /* `fail_over` may also set this. It is called last, if a successor was seen. */
+    void (*check_result)(struct rli_maintenance *m, const struct rli_primary *successor);
 
     /* The callbacks may use these. `survey` writes nothing; it reports obstacles, and fails if it finds no group. */
     const struct rli_url *url;

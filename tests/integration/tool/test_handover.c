@@ -279,6 +279,13 @@ static void over_tls(void **state)
     begin();
     ts_failover(d, primary);
     expect_skipped();
+
+    sentinel(.replicas = 1, .tls_cert = cert, .tls_key = key, .tls_ca = ca);
+    own_handover("--check");
+    expect_output(0, "would work");
+    ts_ok(primary, "CONFIG SET tls-replication no");
+    own_handover("--");
+    expect_output(78, "set tls-replication");
 #endif
 }
 

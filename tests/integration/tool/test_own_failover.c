@@ -2,11 +2,15 @@
 /* test_own_failover.c - the failovers that `handover` performs do no harm to an application on the same servers, and --check foresees
  * those that would.
  *
- * usage: test_tool_own_failover [--ten]     --ten makes ten handovers in a row instead, and prints their pauses. */
+ * usage: test_tool_own_failover [--ten | --results]
+ *     --ten makes ten handovers in a row instead, and prints their pauses; --results runs the slow cases on what a failover leaves. */
 #include "application.h"
 #include "handover.h"
 
 #define start_handover(...) start("handover", "--node-timeout", "5s", __VA_ARGS__)
+
+/* The primary's clock is ahead, so that no delay can make its successor's look so (M2). */
+#define NO_CLOCK_WAIT .skew_ms = 5000, .skewed_member = 0
 
 static int first_write;
 
@@ -83,7 +87,7 @@ static void the_old_primary_is_demoted_after_the_reading(void **state)
     await_end(&tool);
     expect_output(0, "may restart as a primary"); /* These servers have no configuration file. */
     expect_nothing_lost(0);
-    ts_equal(calls_of(old, "config|rewrite"), 1);
+    ts_equal(calls_of(old, "config|rewrite"), 2); /* The second checks the result. */
     ts_equal(calls_of(old, "client|kill") >= 2, true);
     ts_equal(calls_of(old, "client|unpause"), 1);
 }
@@ -104,17 +108,39 @@ static void the_demotion_does_not_wait_for_a_clock(void **state)
     hand_over();
 }
 
-/* No canary can be written on the successor, so the tool waits for longer than its pause. */
+/* Returns the serial number of the first such command in the slow log. Unless `after` is 0, it is a later one, and no Sentinel's. */
+static long long first_logged(ts_server *member, long long after, const char *command, const char *argument)
+{
+    const redisReply *log = ts_reply(member, "SLOWLOG GET 100000");
+
+    for (size_t i = log->elements; i--;) {
+        redisReply **entry = log->element[i]->element, *words = entry[3];
+
+        if (entry[0]->integer > after && strcmp(words->element[0]->str, command) == 0 &&
+            strcmp(words->elements > 1 ? words->element[1]->str : "", argument) == 0 &&
+            (!after || !strstr(entry[5]->str, "sentinel")))
+            return entry[0]->integer;
+    }
+    ts_check(false, "no %s %s: %s", command, argument, output);
+    return 0;
+}
+
+/* No canary can be written on the successor, so the tool waits for longer than its pause, and then reads the marker there. The
+ * demotion, which begins with an INFO of the successor, must come first. Unlike the end of the pause, that order holds under any load. */
 static void the_demotion_comes_before_the_pause_ends(void **state)
 {
     (void)state;
     need_a_pause();
-    sentinel(.replicas = 1, .detection_ms = 5000);
-    ts_ok(replica, "CONFIG SET maxmemory 1");
+    sentinel(.replicas = 1, .detection_ms = 5000, NO_CLOCK_WAIT);
+    ts_ok(replica, "CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 100000 maxmemory 1");
     own_handover("--");
     expect_output(1, "no canary could be written");
     check_outcome(!is_primary(primary));
-    ts_in_time(!strstr(output, "warning"), "%s", output);
+    long long promotion = first_logged(replica, 0, "SLAVEOF", "NO");
+    ts_check(first_logged(replica, promotion, "INFO", "") < first_logged(replica, promotion, "GET", "rl:redlatch-stop:"),
+             "the demotion has waited: %s", output);
+    ts_check(!strstr(output, "ended before its demotion") || ts_held_up_ms() >= HELD_UP_MS, "%s", output);
+    check_output("accepts no writes");
 }
 
 /* The steps of a handover try it up to four times without repeating it. An entry of the log begins with its count. */
@@ -129,12 +155,11 @@ static void a_failed_demotion_is_repeated(void **state)
 {
     (void)state;
     need_a_pause();
-    sentinel(.replicas = 1);
+    sentinel(.replicas = 1, NO_CLOCK_WAIT);
     begin_writing();
+    ts_ok(primary, "ACL SETUSER default -replicaof +replicaof|no"); /* This passes the tool's probe, which is REPLICAOF NO ONE. */
     struct tool tool = start_handover("--");
-    await_step(&tool, was_paused, primary);
-    ts_ok(primary, "ACL SETUSER default -replicaof");
-    ts_in_time(ts_eventually(SOON, has_denied_replicaof_often, primary), "not repeated, or the permission was taken too late");
+    await_step(&tool, has_denied_replicaof_often, primary);
     ts_ok(primary, "ACL SETUSER default +replicaof");
     await_end(&tool);
     expect_nothing_lost(0);
@@ -319,7 +344,7 @@ static void another_election_is_foreseen(void **state)
 static void check_foresees_a_lagging_replica(void **state)
 {
     (void)state;
-    sentinel(.replicas = 1, .routed = true);
+    sentinel(NO_CLOCK_WAIT, .replicas = 1, .routed = true);
     begin_writing();
     cut_off(primary, replica);
     own_handover("--check");
@@ -489,6 +514,96 @@ static void a_coordinated_failover_that_hangs_is_reported(void **state)
     own_handover("--");
     expect_output(1, "in its failover, for up to 4 s");
     check_output("not be replaced for up to 8 s");
+}
+
+/* The Sentinels may not lift their pause, as if they had dropped that command, and the tool may not foresee it. */
+static void an_unfinished_coordinated_failover_is_finished(void **state)
+{
+    (void)state;
+    deploy_coordinating(false);
+    use_user("~* &* +@all -acl");
+    for (int i = 0; i < d->options.sentinels; i++)
+        ts_ok(ts_sentinel_at(d, i), "SENTINEL SET " TS_SERVICE " failover-timeout 180000");
+    ts_ok(primary, "ACL SETUSER default -client|unpause");
+    hand_over();
+    assert_string_equal(ts_info(replica, "paused_actions"), "none");
+    assert_true(calls_of(replica, "config|rewrite") && calls_of(primary, "config|rewrite") && calls_of(replica, "client|kill"));
+}
+
+/* ---- The old primary as a replica ------------------------------------------------------------ */
+
+static void expect_bad_credentials(void)
+{
+    own_handover("--from", address_of(primary));
+    expect_output(78, "refuses its credentials");
+    ts_check(!strstr(output, "hush") && is_primary(primary) && !was_paused(primary), "%s", output);
+}
+
+static void the_primarys_credentials_are_tried(void **state)
+{
+    (void)state;
+    cluster(.replicas = 1, .password = "data");
+    ts_ok(primary, "CONFIG SET masterauth %s", "");
+    expect_bad_credentials();
+    ts_ok(primary, "CONFIG SET masterauth hush-password");
+    expect_bad_credentials();
+    ts_ok(primary, "CONFIG SET masteruser hush-user");
+    expect_bad_credentials();
+    ts_ok(replica, "ACL SETUSER hush-user on >hush-password +ping +replconf");
+    if (has_subcommand_acls())
+        expect_bad_credentials();
+    ts_ok(replica, "ACL SETUSER hush-user +psync");
+    own_handover("--from", address_of(primary));
+    expect_output(0, "nothing was lost");
+}
+
+static void a_replica_that_cannot_connect_is_reported(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 1);
+    use_user("~* &* +@all -config|get");
+    ts_ok(primary, "CONFIG SET masterauth wrong");
+    own_handover("--");
+    expect_output(1, "neither connected to the new primary nor synchronizing");
+    check_output("could not check whether the primary could replicate");
+}
+
+static void a_replica_that_stays_paused_is_reported(void **state)
+{
+    struct tool tool = stop_after_the_promotion(0);
+    (void)state;
+
+    ts_ok(primary, "CLIENT PAUSE 100000 WRITE");
+    ts_ok(primary, "ACL SETUSER default -client|unpause");
+    kill(tool.child.pid, SIGCONT);
+    await_end(&tool);
+    expect_output(0, "is still paused");
+}
+
+static void a_single_sentinel_is_enough(void **state)
+{
+    (void)state;
+    sentinel(.replicas = 2, .sentinels = 1);
+    begin_writing();
+    own_handover("--");
+    check_output(address_of(is_primary(replica) ? replica : third));
+    expect_nothing_lost(0);
+}
+
+/* The replicas refuse to be redirected, so the Sentinel names the old address for longer than the pause lasts. */
+static void a_single_sentinel_does_not_delay_the_demotion(void **state)
+{
+    (void)state;
+    need_a_pause();
+    sentinel(.replicas = 2, .sentinels = 1, NO_CLOCK_WAIT);
+    ts_ok(ts_sentinel_at(d, 0), "SENTINEL SET " TS_SERVICE " failover-timeout 180000");
+    ts_ok(replica, "ACL SETUSER default -slaveof +slaveof|no");
+    ts_ok(third, "ACL SETUSER default -slaveof +slaveof|no");
+    begin_writing();
+    own_handover("--");
+    check_outcome(!is_primary(primary) && !strstr(output, "warning"));
+    ts_equal(lost_writes(is_primary(replica) ? replica : third, first_write), 0);
 }
 
 /* ---- A cluster ------------------------------------------------------------------------------- */
@@ -745,10 +860,18 @@ int main(int argc, char **argv)
         ts_test(a_lagging_replica_is_not_asked),
         ts_test(a_refused_election_leaves_no_keys),
         ts_test(cluster_nodes_may_be_long),
+        ts_test(an_unfinished_coordinated_failover_is_finished),
+        ts_test(the_primarys_credentials_are_tried),
+        ts_test(a_single_sentinel_is_enough),
     };
+    const struct CMUnitTest results[] = {ts_test(a_replica_that_cannot_connect_is_reported),
+                                         ts_test(a_replica_that_stays_paused_is_reported),
+                                         ts_test(a_single_sentinel_does_not_delay_the_demotion)};
 
     ts_need_server();
     if (argc > 1 && strcmp(argv[1], "--ten") == 0)
         return ts_run_spread(2, "own_failover", ten, 2, skip_old_servers, stop_server);
+    if (argc > 1 && strcmp(argv[1], "--results") == 0)
+        return ts_run_spread(3, "own_failover", results, 3, skip_old_servers, stop_server);
     return ts_run_spread(16, "own_failover", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
 }

@@ -25,13 +25,8 @@ bool demotion_is_permitted(struct shard *shard)
     return ask_primary(shard, DEMOTION("NO", "ONE")); /* There is no EXEC. */
 }
 
-static bool shows(const struct shard *shard, const char *field, const char *value)
-{
-    return *value && strncmp(shard_info(shard, field), value, strlen(value)) == 0;
-}
-
 /* A Sentinel with an old view may have demoted it again, and after a restart the old primary may have the only copy of the data. */
-static bool confirm(struct shard *shard, const struct rli_primary *successor)
+bool demotion_confirm(struct shard *shard, const struct rli_primary *successor)
 {
     const struct rli_group *group = &shard->survey.group;
     bool known = false;
@@ -39,8 +34,8 @@ static bool confirm(struct shard *shard, const struct rli_primary *successor)
     if (!ask(shard, RLI_TO_MEMBER, successor, "INFO"))
         return false;
     for (uint32_t i = 1; i < group->count; i++)
-        known |= shows(shard, "run_id", group->members[i].run_id);
-    return (known && !shows(shard, "run_id", group->members[0].run_id) && shows(shard, "role", "master")) ||
+        known |= shard_shows(shard, "run_id", group->members[i].run_id);
+    return (known && !shard_shows(shard, "run_id", group->members[0].run_id) && shard_shows(shard, "role", "master")) ||
            shard_fail(shard, RL_BUSY, "%s has restarted, or is no promoted replica", name_of(successor));
 }
 
@@ -49,18 +44,14 @@ static bool make_replica(struct shard *shard, const struct rli_primary *successo
     char port[8];
 
     snprintf(port, sizeof port, "%u", successor->port);
-    if (!confirm(shard, successor) || !ask_primary(shard, DEMOTION(successor->host, port), THEN, "EXEC"))
+    if (!demotion_confirm(shard, successor) || !ask_primary(shard, DEMOTION(successor->host, port), THEN, "EXEC"))
         return false;
-    if (strncmp(shard_text(shard, 0), "OK", 2) != 0)
-        return shard_fail(shard, RL_BUSY, "REPLICAOF: %.200s", shard_text(shard, 0));
-    if (strcmp(shard_text(shard, 1), "OK") != 0)
-        say("%s may restart as a primary: CONFIG REWRITE: %.200s", name_of(shard_primary(shard)), shard_text(shard, 1));
-    return true;
+    return strncmp(shard_text(shard, 0), "OK", 2) == 0 || shard_fail(shard, RL_BUSY, "REPLICAOF: %.200s", shard_text(shard, 0));
 }
 
 static bool is_replica(struct shard *shard)
 {
-    return ask_primary(shard, "INFO", "replication") && shows(shard, "role", "slave");
+    return ask_primary(shard, "INFO", "replication") && shard_shows(shard, "role", "slave");
 }
 
 /* Does min-replicas-to-write keep the successor from taking writes, with no other replica to be expected? */

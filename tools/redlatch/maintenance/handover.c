@@ -224,6 +224,7 @@ static int fail_over(struct rli_maintenance *m)
     m->cannot_wait = demotion_cannot_wait;
     m->must_retry = demotion_must_retry;
     m->demote = demotion_run;
+    m->check_result = result_check;
     enum failover_result result = handover->shard.status ? FAILOVER_REFUSED : failover_start(&handover->shard);
     say_obstacles(handover);
     handover->tried = result != FAILOVER_REFUSED;
@@ -273,5 +274,5 @@ int handover_command(struct options *options)
     else if (handover.shard.status && code)
         say("no failover was started, and nothing was changed");
     defer_signals(false);
-    return code;
+    return !code && handover.shard.incomplete ? EXIT_FAILURE : code;
 }

@@ -291,6 +291,8 @@ void check_permissions_and_settings(struct shard *shard, bool own_failover)
         if (shard->candidates[i] && *group->members[i].info.run_id)
             probe_member(shard, &group->members[i].address, own_failover);
     check_read_only(shard);
+    if (own_failover && !shard->silent)
+        rejoin_check(shard);
 }
 
 /* ---- The epoch ------------------------------------------------------------------------------- */

@@ -20,6 +20,8 @@ bool is_reachable(const struct shard *shard, uint32_t n);
 
 /* coordination.c: would SENTINEL FAILOVER COORDINATED end? Otherwise the reason is in m->why. */
 bool coordination_would_end(struct shard *shard);
+/* rejoin.c: records an obstacle if the primary is known to be unable to replicate a server that may succeed it. */
+void rejoin_check(struct shard *shard);
 /* election.c: chooses shard->elect, and records the obstacles to its election. Returns in how many milliseconds they end, if known. */
 int64_t election_check(struct shard *shard);
 /* Leaves word for later runs that the election is about to be held, or takes it back. Only these two functions write. */

@@ -52,6 +52,11 @@ const char *shard_info(const struct shard *shard, const char *name)
     return line ? line + length : "";
 }
 
+bool shard_shows(const struct shard *shard, const char *name, const char *text)
+{
+    return *text && strncmp(shard_info(shard, name), text, strlen(text)) == 0;
+}
+
 void shard_object(struct shard *shard, int status, const char *format, ...)
 {
     va_list values;

@@ -33,6 +33,10 @@ struct shard {
     int64_t named_at;     /* The tool first saw the successor then. */
     int64_t demoted_at;   /* The old primary was known to be a replica then. */
 
+    /* result.c sets these. */
+    struct rli_primary successor;
+    bool incomplete; /* The failover has left something that the operator must repair. */
+
     char unchecked[512]; /* These subjects of shard_unchecked have been named. */
 };
 
@@ -48,6 +52,8 @@ const char *shard_text(const struct shard *shard, uint32_t index);
 const char *shard_field(const struct shard *shard, const char *name, uint32_t n);
 /* In a reply to INFO, returns where the field's value begins, or "". */
 const char *shard_info(const struct shard *shard, const char *name);
+/* Does that value begin with this text, which is not empty? */
+bool shard_shows(const struct shard *shard, const char *name, const char *text);
 
 /* Records an obstacle, unless it is known. EXIT_REFUSED outranks EXIT_CONFIG, and that EXIT_UNAVAILABLE. */
 void shard_object(struct shard *shard, int status, const char *format, ...) __attribute__((format(printf, 3, 4)));
