@@ -10,6 +10,8 @@
  *        client URLS nest NAME WANTED FILE         takes NAME and prints "held"; when FILE exists, waits for WANTED, too; prints "STATUS" (0.4)
  *        client URLS batch COUNT FILE              asks for "batch-0" ... at once, and prints "STATUS FENCE" for each; when FILE exists,
  *                                                  releases them at once, and prints the number of releases that failed (0.4)
+ *        client URLS break NAME ID                 rl_break; prints "STATUS" (0.6)
+ *        client URLS remind NAME                   waits with event_interval_ms, and cancels at the 100th event; prints "canceled" (0.6)
  *
  * Tokens come from the quorum, or with FENCE_NODE=POSITION in the environment from that server. MODE=shared or MODE=permit
  * asks for a read lock or one of 1 permits (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). TTL_MS sets the ttl, and
@@ -261,6 +263,33 @@ static int batch(const char *urls, const rl_options *options, int count, const c
 }
 #endif
 
+#if RL_VERSION_NUMBER >= 600
+/* Without the interval, a wait of LONG_MS has only one event a second. */
+static void cancel_at_100(rl_lock *lock, const rl_event *event, void *cancel)
+{
+    static int events;
+
+    if (!lock && event->kind == RL_EVENT_WAITING && event->status == RL_BUSY && ++events == 100)
+        rl_cancel_set(cancel);
+}
+
+static int remind(rl_client *client, const char *name)
+{
+    rl_request request = request_for(name, LONG_MS);
+    rl_lock *lock = NULL;
+    int rc = rl_cancel_new(client, &request.cancel);
+
+    request.on_event = cancel_at_100;
+    request.event_data = request.cancel;
+    request.event_interval_ms = 10;
+    if (rc == RL_OK)
+        rc = rl_acquire_with(client, &request, NULL, &lock);
+    rl_lock_free(lock);
+    rl_cancel_free(request.cancel);
+    return rc;
+}
+#endif
+
 int main(int argc, char **argv)
 {
     rl_options options;
@@ -296,6 +325,12 @@ int main(int argc, char **argv)
         printf("%d\n", nest(client, argv[3], argv[4], argv[5]));
     else if (argc == 5 && strcmp(argv[2], "batch") == 0)
         status = batch(argv[1], &options, (int)strtol(argv[3], NULL, 10), argv[4]);
+#endif
+#if RL_VERSION_NUMBER >= 600
+    else if (argc == 5 && strcmp(argv[2], "break") == 0)
+        printf("%d\n", rl_break(client, argv[3], strlen(argv[3]), strtoull(argv[4], NULL, 16), NULL));
+    else if (argc == 4 && strcmp(argv[2], "remind") == 0)
+        puts(remind(client, argv[3]) == RL_CANCELED ? "canceled" : "ended");
 #endif
     else
         status = 2;

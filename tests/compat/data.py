@@ -489,7 +489,21 @@ def beside_a_sentinel_url(old, new):
         expect_equal(servers.command("GET", "rl:redlatch-trust"), canary, "the canary")
 
 
+def waits_and_breaks(old, new):
+    """The release's program, on either library, waits at an interval for the other version's lock, and then breaks it."""
+    old.require("0.6", "rl_break")
+    with Servers(1) as servers:
+        for holder, library in ((old, new), (new, old)):
+            _, token, _ = holder.client(servers.urls, "hold", "job")
+            expect_equal(old.client(servers.urls, "remind", "job", env=library.env), ["canceled"], f"the wait on {library.name}")
+            holder_id = status_of(holder, servers, "job")["id"]
+            for status in (OK, LOST):
+                broken = old.client(servers.urls, "break", "job", holder_id, env=library.env)
+                expect_equal(broken, [status], f"rl_break of {library.name}")
+            expect_equal(holder.client(servers.urls, "finish", "job", token), [LOST], f"the broken lock of {holder.name}")
+
+
 CHECKS = [held_locks_and_their_tokens, accepted_names_stay_valid, token_files, fence_counters, store_records]
 CHECKS += [queues, leader_records, canaries, pinned_settings, mixed_fleet, fence_node, documented_acl, beside_a_sentinel_url]
 CHECKS += [readers_and_permits, holder_lists, holder_lists_are_shared, reservations_in_holder_lists]
-CHECKS += [sentinel_canaries, cluster_canaries, marked_holder_lists, batches, state_files]
+CHECKS += [sentinel_canaries, cluster_canaries, marked_holder_lists, batches, state_files, waits_and_breaks]

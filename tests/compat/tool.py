@@ -194,5 +194,34 @@ def handover_statuses(old, new):
         expect_equal(servers.command("ROLE")[0].split()[0], "master", "the role of the primary")
 
 
+def max_time_and_flock_spellings(old, new):
+    """The help does not list every spelling."""
+    old.require("0.6", "--max-time")
+    situations = [
+        (124, ["--max-time", "100ms", "free", "sleep", "600"]),
+        (3, ["--max-time", "10m", "-e", "free", "-c", "exit 3"]),
+        (75, ["--nb", "held", "true"]),
+        (9, ["--nonblocking", "--conflict-exit-code", "9", "held", "true"]),
+    ]
+    with Servers(1) as servers:
+        old.tool_output(servers, "lock", "-t", "60s", "held")
+        for version in (old, new):
+            for status, arguments in situations:
+                done = version.tool(servers, "run", *arguments)
+                expect_equal(done.returncode, status, f"run {arguments} of {version.name}: {done.stderr}")
+
+
+def bench_keeps_its_fields(old, new):
+    """Only a run without a server has the fields of an error."""
+    old.require("0.6", "bench")
+    with Servers(1) as servers:
+        for status, urls in ((0, servers.urls), (69, f"unix://{servers.directory}/none")):
+            options = ["--json", "--duration", "1s", "--clients", "2", "--hold", "5ms", "--fence", "quorum", "--urls", urls]
+            runs = [version.tool(servers, "bench", *options) for version in (old, new)]
+            expect_equal([done.returncode for done in runs], [status, status], f"bench on {urls}: {runs[1].stderr}")
+            before, after = (shape(json.loads(done.stdout, parse_int=float)) for done in runs)
+            expect(before and before <= after, f"bench --json lacks {sorted(before - after)}")
+
+
 CHECKS = [flags_are_accepted, scripts_see_the_same, config_keys_mean_the_same, sentinel_settings]
-CHECKS += [settings_are_inherited, handover_statuses]
+CHECKS += [settings_are_inherited, handover_statuses, max_time_and_flock_spellings, bench_keeps_its_fields]
