@@ -201,7 +201,7 @@ enum { INTERVAL = 20 };
 struct interval {
     rl_client *client;
     rl_cancel *cancel;
-    atomic_int events;
+    atomic_int events, outages;
     atomic_bool stop; /* the host's flag */
     bool is_off;
     int slow_ms, first_status, first_outcome, result;
@@ -219,6 +219,7 @@ static void on_interval(rl_lock *lock, const rl_event *event, void *event_data)
         interval->first_outcome = said(event->report, 0).outcome;
     }
     ts_sleep_ms(interval->slow_ms);
+    interval->outages += event->status == RL_E_NO_QUORUM;
     interval->events++;
     if (interval->stop)
         rl_cancel_set(interval->cancel);
@@ -292,18 +293,22 @@ static void a_flag_ends_a_wait_for_a_silent_server(void **state)
     }
 }
 
-/* The first thread does the I/O, and has no interval. The second only sleeps. */
+/* The first thread does the I/O, and has no interval. The second only sleeps, and sets its next timer when the first is back in
+ * poll(2), where nothing else wakes it. */
 static void a_flag_ends_a_wait_while_another_thread_drives(void **state)
 {
-    struct interval interval = {0}, other = {.is_off = true};
-    rl_client *client = patient(p.urls);
+    struct interval interval = {.slow_ms = 5}, other = {.is_off = true};
+    rl_options options = options_with(SOON, 300);
+
+    options.check_ms = 600000;
+    rl_client *client = client_with(p.urls, &options);
     rl_lock *holder = taken_everywhere(client, "job", 3);
 
     (void)state;
     start_waiting(&other, client);
     await_events(&other, 1);
     start_waiting(&interval, client);
-    await_events(&interval, 5);
+    await_events(&interval, 15);
     stop_by_flag(&interval);
     ts_equal(rl_release(holder), RL_OK);
     ts_equal(end_waiting(&other), RL_OK);
@@ -327,7 +332,30 @@ static void a_thread_in_line_is_told_a_public_status(void **state)
     stop_by_flag(&second);
     stop_by_flag(&first);
     ts_server_resume(P1);
-    ts_equal(second.first_status, RL_E_NO_QUORUM);
+    ts_equal(second.first_status, RL_BUSY);
+    rl_client_free(client);
+    ts_equal(rl_release(holder), RL_OK);
+    rl_client_free(other);
+}
+
+static void a_thread_in_line_is_told_of_an_outage(void **state)
+{
+    struct interval first = {0}, second = {.is_off = true};
+    rl_client *other = patient(ts_server_url(P1)), *client = hasty(ts_server_url(P1), 300);
+    rl_lock *holder = taken(other, "job", LONG), *lock;
+
+    (void)state;
+    warm_up(client);
+    ts_in_time(rl_acquire(client, "job", LONG, 100, &lock) == RL_BUSY, "%s", rl_last_error());
+    ts_server_pause(P1);
+    start_waiting(&first, client);
+    await_events(&first, 1);
+    start_waiting(&second, client);
+    await(&second.outages);
+    rl_client_stop(client);
+    ts_equal(end_waiting(&first), RL_CANCELED);
+    ts_equal(end_waiting(&second), RL_CANCELED);
+    ts_server_resume(P1);
     rl_client_free(client);
     ts_equal(rl_release(holder), RL_OK);
     rl_client_free(other);
@@ -391,6 +419,7 @@ int main(void)
         REAL_TEST(a_flag_ends_a_wait_for_a_silent_server),
         REAL_TEST(a_flag_ends_a_wait_while_another_thread_drives),
         REAL_TEST(a_thread_in_line_is_told_a_public_status),
+        REAL_TEST(a_thread_in_line_is_told_of_an_outage),
         REAL_TEST(the_interval_costs_no_request_and_no_place),
         REAL_TEST(a_wrong_interval_is_refused),
     };
