@@ -755,8 +755,12 @@ void rli_node_init(struct rli_node *node, struct rli_env *env, const struct rli_
     for (uint32_t i = 0; i < RLI_MOST_PROOFS; i++) {
         node->trust.clocks[i].on_reply = on_clock;
         node->trust.proofs[i].on_reply = on_proof;
-        node->syncs[i].on_reply = on_sync;
     }
+    for (uint32_t i = 0; i < RLI_INLINE_SYNCS; i++) {
+        node->syncs[i].request.on_reply = on_sync;
+        node->syncs[i].next = &node->syncs[(i + 1) % RLI_INLINE_SYNCS];
+    }
+    node->last_sync = node->syncs;
     rli_queue_init(&node->waiting);
     rli_queue_init(&node->owed);
     rli_queue_init(&node->unsynced);
@@ -780,6 +784,11 @@ RLI_COLD void rli_node_retire(struct rli_node *node, rli_instant now)
 
 void rli_node_free(struct rli_node *node)
 {
+    for (struct rli_sync *sync = node->syncs->next, *next; sync != node->syncs; sync = next) {
+        next = sync->next;
+        if (sync->allocated)
+            rli_free(sync);
+    }
     rli_codec_free(node->conn.codec);
     rli_out_free(&node->out);
 }

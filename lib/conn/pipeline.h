@@ -142,7 +142,13 @@ struct rli_connection { /* zeroed when it ends */
     } pending;
 };
 
-enum { RLI_MOST_PROOFS = 8 };
+enum { RLI_MOST_PROOFS = 8, RLI_INLINE_SYNCS = 8 };
+
+struct rli_sync { /* A node's syncs form a ring, in the order of their use (sync.h). */
+    struct rli_request request;
+    struct rli_sync *next;
+    bool allocated;
+};
 
 struct rli_trusted {          /* what is known of the server's memory (canary.c) */
     struct rli_canary canary; /* as it has to be read; none: nothing that it grants counts */
@@ -216,7 +222,7 @@ struct rli_node {
     struct rli_queue waiting;  /* for a connection, or deferred until the canary was read; in order */
     struct rli_queue owed;     /* written, in order */
     struct rli_queue unsynced; /* answered, and held until the next sync is (sync.h) */
-    struct rli_request syncs[RLI_MOST_PROOFS];
+    struct rli_sync syncs[RLI_INLINE_SYNCS], *last_sync;
     struct rli_ghosts ghosts;
     struct rli_trusted trust;
     char channel[RLI_MAX_CHANNEL + 1]; /* of the connection; "" = it has none */

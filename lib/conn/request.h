@@ -37,7 +37,7 @@ struct rli_request {
     bool reclaims : 1; /* ... and, since the server forgot the lock, now puts it back */
     bool proves : 1;   /* it is a script that reads the canary and the clock by itself, behind its write */
     bool syncs : 1;    /* a yes counts only once it is known to be the reply to this request (D29) */
-    bool resent : 1;   /* sent a second time, after its connection broke */
+    bool resent : 1;   /* sent a second time, after its connection broke; a sync: for a grant that has come */
     bool rejoins : 1;  /* it waited for a connection in place of one that broke: the node may have forgotten its keys */
     bool whole_script : 1; /* sent as EVAL */
     bool plain : 1;        /* a release that leaves the queue alone: the node has refused to let us touch it */

@@ -2,6 +2,7 @@
 /* sync.c - see sync.h. */
 #include "conn/sync.h"
 
+#include "os/port.h"
 #include "proto/answer.h"
 
 #include <stdlib.h>
@@ -19,16 +20,32 @@ static void build_script(const struct rli_node *node, const struct rli_request *
     rli_arg_number(ret, serial);
 }
 
+/* The ring grows if its oldest sync is still under way. Each has a request before it, so the window limits their number (FC1). */
+static struct rli_request *next_sync(struct rli_node *node)
+{
+    struct rli_sync *last = node->last_sync, *sync = last->next;
+
+    if (sync->request.state != RLI_REQUEST_IDLE) {
+        sync = rli_calloc(sizeof *sync);
+        if (!sync)
+            return NULL;
+        *sync = (struct rli_sync){.request.on_reply = last->request.on_reply, .next = last->next, .allocated = true};
+    }
+    node->last_sync = last->next = sync;
+    return &sync->request;
+}
+
 void rli_sync_send(struct rli_node *node, rli_instant now)
 {
-    const struct rli_request *request = node->conn.to_sync;
-    struct rli_request *sync = &node->syncs[node->conn.syncs_sent % RLI_MOST_PROOFS];
+    /* Behind a proxy, the key of a grant leads to a backend that works. */
+    const struct rli_request *request = node->unsynced.first ? node->unsynced.first : node->conn.to_sync;
+    struct rli_request *sync = next_sync(node);
     /* A canary check begins with TIME, whose reply could take the place of this one. */
     bool by_script = node->conn.sync_by ? node->conn.sync_by == RLI_SYNC_BY_SCRIPT : node->env->trust || !rli_node_is_direct(node);
     RLI_BORROW_COMMAND(command, node->env, own);
 
     node->conn.to_sync = NULL;
-    if (sync->state != RLI_REQUEST_IDLE) /* Too many are under way. The request asks again when its reply has come. */
+    if (!sync) /* The request asks again when its reply has come. */
         return;
     if (by_script)
         build_script(node, request, node->conn.syncs_sent, command);
@@ -38,6 +55,7 @@ void rli_sync_send(struct rli_node *node, rli_instant now)
         return;
     rli_node_owed(node, sync, now);
     sync->whole_script = by_script;
+    sync->resent = node->unsynced.first;
     sync->fence = node->conn.syncs_sent++;
     node->conn.synced_to = node->conn.written;
 }
@@ -60,7 +78,7 @@ static bool is_reply_to(const struct rli_node *node, const struct rli_request *s
 }
 
 /* Any other reply to TIME leaves it to the script to decide. For a user who may not run that, even a refusal of TIME will do.
- * Another error fails the requests. */
+ * Another error fails the requests, unless a proxy may have sent the script to a backend that granted none of them. */
 bool rli_sync_answered(struct rli_node *node, const struct rli_request *sync, const struct rli_reply *reply, rli_instant now)
 {
     bool in_step = is_reply_to(node, sync, reply);
@@ -71,6 +89,7 @@ bool rli_sync_answered(struct rli_node *node, const struct rli_request *sync, co
         return false;
     if (retries)
         node->conn.sync_by = sync->whole_script ? RLI_SYNC_BY_TIME : RLI_SYNC_BY_SCRIPT;
+    retries |= !in_step && sync->whole_script && !sync->resent && !rli_node_is_direct(node);
     if (retries || sync->fence + 1 == node->conn.syncs_sent) /* No sync under way will serve. */
         node->conn.synced_to = 0;
     rli_queue_take(&held, &node->unsynced);

@@ -47,6 +47,7 @@ struct server {
     const char *denied_key;      /* the user may not have this one renewed: an error for the whole call */
     const char *says_of_batches; /* ... only to calls that renew several locks */
     const char *faulty_key;      /* its renewal comes to an error of its own */
+    const char *unroutable_key;  /* it is a proxy, and the backend of this key is down */
     int run;                     /* how often it was started again */
     int data;                    /* its replication id; 0: it tells none */
     const char *says_of_lineage; /* to the next INFO replication */
@@ -498,6 +499,14 @@ static inline void serve_time(const struct server *s, struct conn *c)
     answer_text(c, text);
 }
 
+static inline bool is_unroutable(const struct server *s, const ts_words *w)
+{
+    int key = ts_resp_is(w, "SET") ? 1 : 3;
+
+    return s->unroutable_key && w->count > 3 && w->len[key] == strlen(s->unroutable_key) &&
+           memcmp(w->word[key], s->unroutable_key, w->len[key]) == 0;
+}
+
 static inline void serve_command(struct server *s, struct conn *c, const ts_words *w)
 {
     char text[128];
@@ -521,6 +530,8 @@ static inline void serve_command(struct server *s, struct conn *c, const ts_word
             sprintf(strchr(text, '\0'), "role:%s\r\nmaster_replid:%d\r\n", s->replica ? "slave" : "master", s->data);
         s->infos++;
         answer_text(c, text);
+    } else if (is_unroutable(s, w)) {
+        answer(c, "-ERR Connection refused\r\n");
     } else if (ts_resp_is(w, "TIME")) {
         serve_time(s, c);
     } else if (ts_resp_is(w, "EVAL") && strncmp(w->word[1], "return 'redlatch-sync:'", 23) == 0) {

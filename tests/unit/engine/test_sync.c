@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_sync.c - no grant or extension counts on a reply that belongs to another request (D29). */
+#define RLT_MANY_LOCKS
 #include "../servers.h"
 
 enum { TTL = 10000 };
@@ -152,29 +153,79 @@ static void a_fencing_token_is_not_taken_from_another_reply(void **state)
     end();
 }
 
-/* Each write has one sync, and a grant for which none was free gets a later one. */
-static void more_writes_than_syncs(void **state)
+/* The server reads nothing after the writes, so a lock that needed a second round trip would not be granted. */
+static void every_write_has_its_sync(void **state)
 {
-    enum { WRITES = RLI_MOST_PROOFS + 3 };
+    enum { WRITES = 100 };
     struct rli_op *ops[WRITES];
     rl_lock *lock = NULL;
-    char name[16];
+    char name[32];
     (void)state;
 
     begin_warm(RL_TRUST_ALL, RL_FENCE_NONE);
-    int64_t before = node_of(0)->conn.syncs_sent;
-    for (int i = 0; i < WRITES; i++) {
-        snprintf(name, sizeof name, "%d", i);
-        ops[i] = start_acquire(name, TTL, 0);
-        (void)execute();
+    for (int burst = 0; burst < 2; burst++) {
+        SERVER->deaf = false;
+        for (int i = 0; i < WRITES; i++) {
+            snprintf(name, sizeof name, "%d-%d", burst, i);
+            ops[i] = start_acquire(name, TTL, 0);
+            (void)execute();
+        }
+        SERVER->mute = false;
+        SERVER->deaf = true;
+        settle();
+        for (int i = 0; i < WRITES; i++) {
+            assert_int_equal(take(ops[i], &lock), RL_OK);
+            drop(lock);
+        }
     }
+    end();
+}
+
+/* One round trip, in which the client reads the replies and has not written again. */
+static void round_trip(void)
+{
+    (void)execute();
     SERVER->mute = false;
-    settle();
-    assert_int_equal(node_of(0)->conn.syncs_sent - before, RLI_MOST_PROOFS + 1);
-    for (int i = 0; i < WRITES; i++) {
-        assert_int_equal(take(ops[i], &lock), RL_OK);
-        drop(lock);
+    while (move_down(0))
+        ;
+}
+
+/* Each write ends with a request for the dead backend, also the one that repeats the sync. */
+static void a_dead_backend_fails_only_its_own_locks(void **state)
+{
+    struct rli_op *dead[2];
+    rl_lock *lock = NULL;
+    (void)state;
+
+    begin_warm(RL_TRUST_ALL, RL_FENCE_NONE);
+    SERVER->unroutable_key = "dead";
+    struct rli_op *op = start_acquire("healthy", TTL, 0);
+    for (int i = 0; i < 2; i++) {
+        assert_false(is_over(op));
+        dead[i] = start_acquire("dead", TTL, 0);
+        round_trip();
     }
+    assert_int_equal(take(op, &lock), RL_OK);
+    drop(lock);
+    deliver();
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(take(dead[i], NULL), RL_E_NO_QUORUM);
+    end();
+}
+
+/* The second backend dies after its grant. The sync is not repeated for ever. */
+static void a_failed_sync_grants_nothing(void **state)
+{
+    (void)state;
+    begin_warm(RL_TRUST_ALL, RL_FENCE_NONE);
+    SERVER->unroutable_key = "dead";
+    struct rli_op *dying = start_acquire("dying", TTL, 0);
+    struct rli_op *dead = start_acquire("dead", TTL, 0);
+    round_trip();
+    SERVER->unroutable_key = "dying";
+    deliver();
+    assert_int_equal(take(dying, NULL), RL_E_NO_QUORUM);
+    assert_int_equal(take(dead, NULL), RL_E_NO_QUORUM);
     end();
 }
 
@@ -211,7 +262,9 @@ int main(void)
         cmocka_unit_test(an_earlier_sync_shows_nothing),
         cmocka_unit_test(an_extension_needs_its_own_token),
         cmocka_unit_test(a_fencing_token_is_not_taken_from_another_reply),
-        cmocka_unit_test(more_writes_than_syncs),
+        cmocka_unit_test(every_write_has_its_sync),
+        cmocka_unit_test(a_dead_backend_fails_only_its_own_locks),
+        cmocka_unit_test(a_failed_sync_grants_nothing),
         cmocka_unit_test(a_redirected_check_needs_a_later_sync),
     };
 
