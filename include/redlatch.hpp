@@ -22,6 +22,7 @@
 #ifndef REDLATCH_HPP
 #define REDLATCH_HPP
 
+#include "redlatch_async.h"
 #include "redlatch_election.h"
 
 #include <chrono>
@@ -54,7 +55,9 @@ namespace redlatch
 {
 using ms = std::chrono::milliseconds;
 inline constexpr ms forever{RL_FOREVER};
-inline constexpr std::uint64_t thread_owner = RL_OWNER_THREAD; /* the calling thread as an owner. Since 0.4 */
+/* The calling thread as an owner. Its fibers and coroutines would re-enter each other's locks, so give each of those a number of its
+ * own instead. Since 0.4. */
+inline constexpr std::uint64_t thread_owner = RL_OWNER_THREAD;
 
 /* The statuses as std::error_code. Since 0.6, RL_E_DEADLOCK compares equal to std::errc::resource_deadlock_would_occur. */
 inline const std::error_category &category() noexcept
@@ -139,6 +142,21 @@ template <class Struct> class WithName : public Struct
     WithName() noexcept : Struct() {}
     WithName(const WithName &) noexcept = default;
     WithName &operator=(const WithName &) noexcept = default;
+    /* Version 0.5 had no destructor here, so programs use static objects during exit. The name therefore moves into the object. */
+    ~WithName()
+    {
+        if (!own_name_)
+            return;
+        std::size_t offset = reinterpret_cast<std::uintptr_t>(this->name) - reinterpret_cast<std::uintptr_t>(own_name_->data());
+        if (offset < own_name_->size()) {
+            own_name_->copy(last_name_, RL_MAX_NAME, offset);
+            this->name = last_name_;
+        }
+        own_name_.reset();
+#if defined(__GNUC__)
+        __asm__ volatile("" : : "r"(this) : "memory"); /* An optimizer would drop the stores to an object that ends. */
+#endif
+    }
 
   protected:
     /* Without memory the name stays null, which every call refuses. */
@@ -151,6 +169,7 @@ template <class Struct> class WithName : public Struct
 
   private:
     std::shared_ptr<const std::string> own_name_;
+    char last_name_[RL_MAX_NAME + 1] = {};
 };
 
 /* This binds to a temporary string with any allocator, and to nothing else. */
@@ -308,7 +327,11 @@ struct Leader {
 struct End {
     void operator()(rl_report *report) const noexcept { rl_report_free(report); }
     void operator()(rl_client *client) const noexcept { rl_client_free(client); }
-    void operator()(rl_lock *lock) const noexcept { (void)rl_release(lock); }
+    void operator()(rl_lock *lock) const noexcept
+    {
+        if (rl_release(lock) == RL_E_INVALID) /* The handle is of an rl_async. */
+            (void)rl_async_release(lock, nullptr, nullptr);
+    }
     void operator()(rl_election *election) const noexcept { rl_election_free(election); }
 };
 
@@ -345,7 +368,10 @@ class Report
     std::unique_ptr<rl_report, End> report_;
 };
 
-/* A lease. The destructor releases it, in at most node_timeout_ms, unless its Client has ended: then the lease runs out by itself. */
+/* A lease. The destructor releases it, in at most node_timeout_ms, unless its Client has ended: then the lease runs out by itself.
+ *
+ * Since 0.7 a Lock may hold a handle of an rl_async. Its end then starts rl_async_release, and replaces last_error(). Such a Lock must
+ * end on the loop's thread or strand. Its release(), extend(), wait_lost() and lost_fd() answer RL_E_INVALID. */
 class Lock
 {
   public:
@@ -631,7 +657,10 @@ class Client
  *
  * Each hold is a renewed lock or read lock of that name. Its lease can be lost inside a guard, so check remaining() before each step.
  * Threads may share one object, and then exclude each other even after a loss. It is not recursive, and takes no part in deadlock
- * detection. Only the thread that has locked it can unlock it. The client must outlive it. Since 0.5. */
+ * detection. The client must outlive it.
+ *
+ * Only the thread that has locked it can unlock it. A guard that ends on another thread, as in a coroutine that was resumed there,
+ * releases nothing, and the lock is renewed until the Mutex ends. In coroutines and fibers, use a Lock instead. Since 0.5. */
 class Mutex
 {
   public:

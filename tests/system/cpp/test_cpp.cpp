@@ -488,6 +488,31 @@ static void a_write_lock_is_not_downgraded(void **)
     ts_equal(c.acquire_shared("downgrade", 30s).status(), RL_OK);
 }
 
+static void an_async_handle_is_released(void **)
+{
+    redlatch::Options options;
+    Request request("async", 10min);
+    std::optional<Lock> lock;
+    rl_async *async = nullptr;
+    auto acquired = [](int, rl_lock *handle, const rl_report *, void *to) { static_cast<decltype(lock) *>(to)->emplace(handle); };
+    auto run_until = [&](auto condition) {
+        pollfd ready{rl_async_fd(async), POLLIN, 0};
+        for (int64_t end = ts_mono_ms() + 5000; !condition(); poll(&ready, 1, 10))
+            ts_check(rl_async_process(async) == RL_OK && !ts_is_past(end), "the loop has run in vain");
+    };
+
+    options.node_timeout_ms = 5000;
+    request.renew = 1;
+    ts_equal(rl_async_open(ts_server_url(server), &options, &async, nullptr), RL_OK);
+    ts_equal(rl_async_acquire(async, &request, acquired, &lock, nullptr), RL_OK);
+    run_until([&] { return lock.has_value(); });
+    ts_equal(lock->release().status(), RL_E_INVALID);
+    ts_check(*lock && ts_exists(server, "rl:async"), "not held");
+    lock.reset();
+    run_until([] { return !ts_exists(server, "rl:async"); });
+    rl_async_free(async);
+}
+
 int main()
 {
     const struct CMUnitTest tests[] = {
@@ -495,6 +520,7 @@ int main()
         CPP_TEST(a_move_leaves_null_and_an_assignment_releases),
         CPP_TEST(release_tells_the_result),
         CPP_TEST(a_lock_may_outlive_its_client_and_be_abandoned),
+        CPP_TEST(an_async_handle_is_released),
         CPP_TEST(a_failure_is_a_result),
 #if defined(__cpp_exceptions)
         CPP_TEST(value_throws),
