@@ -19,14 +19,13 @@
 #ifndef TS_CHECK_H
 #define TS_CHECK_H
 
-#include <setjmp.h>
+#include "cmocka_compat.h"
+
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
-
-#include <cmocka.h>
 
 /* ---- Running --------------------------------------------------------------------------------------------------------------- */
 

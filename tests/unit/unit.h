@@ -3,13 +3,7 @@
 #ifndef RLT_UNIT_H
 #define RLT_UNIT_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../support/cmocka_compat.h"
 #include "core/machine.h"
 #include "redlatch.h"
 
