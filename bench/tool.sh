@@ -7,7 +7,7 @@ set -euo pipefail
 tool=$(realpath "$1")
 runs=${2:-300}
 work=$(mktemp -d)
-redis-server --port 0 --unixsocket "$work/socket" --save '' --dir "$work" --daemonize yes --pidfile "$work/pid" >/dev/null
+"${RL_TEST_SERVER:-redis-server}" --port 0 --unixsocket "$work/socket" --save '' --dir "$work" --daemonize yes --pidfile "$work/pid" >/dev/null
 agent=
 trap 'kill "$(cat "$work/pid")" $agent; wait; rm -r "$work"' EXIT
 export REDLATCH_URLS=unix://$work/socket

@@ -13,7 +13,7 @@ start_member() {
         port=$((10000 + RANDOM % 10000))
         directory=$(mktemp -d "$servers_dir/XXXXXX")
         printf '%s\n' 'bind 127.0.0.1' "port $port" "dir $directory" "$1" >"$directory/redis.conf"
-        redis-server "$directory/redis.conf" "${@:2}" >"$directory/log" 2>&1 &
+        "$server_program" "$directory/redis.conf" "${@:2}" >"$directory/log" 2>&1 &
         pid=$!
         disown
         if server_answers "$pid" -p "$port"; then

@@ -8,14 +8,15 @@
 #   lock_server_start PROGRAM URLS    starts examples/lock_server; its port is in $port
 #   servers_dir                 the temp dir (also for files of the caller)
 #
-# It sets a trap on EXIT. Where redis-server or redis-cli is missing the script ends with 77: skipped.
+# RL_TEST_SERVER names another server program. It sets a trap on EXIT. Where the server or redis-cli is missing the script ends with 77: skipped.
 
 skip() {
     echo "SKIP: $*"
     exit 77
 }
 
-command -v redis-server >/dev/null || skip "redis-server is not installed"
+server_program=${RL_TEST_SERVER:-redis-server}
+command -v "$server_program" >/dev/null || skip "$server_program is not installed"
 command -v redis-cli >/dev/null || skip "redis-cli is not installed (Debian: redis-tools)"
 
 SERVER_URLS=()
@@ -63,7 +64,7 @@ server_start_one() {
         listen=(--port $port)
         [ "$kind" != tls ] || listen=(--port 0 --tls-port $port --tls-cert-file "$SSL_CERT_FILE" --tls-key-file "$servers_dir/server.key"
             --tls-ca-cert-file "$SSL_CERT_FILE" --tls-auth-clients no)
-        redis-server --bind 127.0.0.1 "${listen[@]}" --unixsocket "$path" --dir "$servers_dir" --save '' --appendonly no \
+        "$server_program" --bind 127.0.0.1 "${listen[@]}" --unixsocket "$path" --dir "$servers_dir" --save '' --appendonly no \
             --loglevel warning >"$path.log" 2>&1 &
         pid=$!
         disown # else the shell reports it as killed
@@ -77,7 +78,7 @@ server_start_one() {
         fi
         kill -9 "$pid" 2>/dev/null || true # It has exited if the port was taken.
     done
-    echo "cannot start a redis-server:"
+    echo "cannot start $server_program:"
     cat "$path.log"
     exit 1
 }

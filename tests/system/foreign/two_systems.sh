@@ -8,7 +8,7 @@ dir=$(mktemp -d)
 cd /source
 cflags=$(pkg-config --cflags hiredis)
 archive=$(gcc -print-file-name=libhiredis.a)
-redis-server --port 0 --unixsocket "$dir/socket" --save '' >"$dir/log" 2>&1 &
+"${RL_TEST_SERVER:-redis-server}" --port 0 --unixsocket "$dir/socket" --save '' >"$dir/log" 2>&1 &
 server=$!
 trap 'kill "$server"; rm -rf "$dir"' EXIT
 until [ -S "$dir/socket" ]; do
