@@ -143,12 +143,15 @@ packages_want() {
     done
 }
 
+# conda_install PREFIX NAME...: installs the latest versions from conda-forge.
+conda_install() {
+    command -v micromamba >/dev/null || { echo "$2 comes from conda-forge, and micromamba is not installed." >&2 && return 1; }
+    micromamba create -y -q -p "$1" -c conda-forge "${@:2}" >&2
+}
+
 # conda_package NAME: installs a program that Debian lacks from conda-forge, below build/, and prints the directory that holds it.
 conda_package() {
     local prefix=$PWD/build/conda/$1
-    if [ ! -x "$prefix/bin/$1" ]; then
-        command -v micromamba >/dev/null || { echo "$1 comes from conda-forge, and micromamba is not installed." >&2 && return 1; }
-        micromamba create -y -q -p "$prefix" -c conda-forge "$1" >&2 || return
-    fi
+    [ -x "$prefix/bin/$1" ] || conda_install "$prefix" "$1" || return
     echo "$prefix/bin"
 }

@@ -2,12 +2,17 @@
 # SPDX-License-Identifier: MIT
 """run_tests.py DIRECTORY LOGBASE ARGUMENT...: `meson test ARGUMENT...` in a build directory, and its results for tests/run.sh.
 
+Tests are selected by --suite and --no-suite, and by names; a suite or name that matches nothing is an error. `--only WHAT` selects by
+NAME, SUITE/NAME, SUITE/ or the path of a source file. Meson's display names change between versions, so they are never parsed.
+
 Builds only what the selected tests need. A test that exits with TS_LATE and says so has only missed a time bound (support/check.h). If up
 to three tests do, each is run once more, by itself, and a note says so: look at it if the same name comes back. No other failure is repeated.
 
 Leaves DIRECTORY/meson-logs/LOGBASE.results: lines of "passed", "failed", "skipped", "cases N", "note TEXT" and "cause TEXT".
 Exit: 0 nothing failed.
 """
+import argparse
+import difflib
 import fcntl
 import glob
 import json
@@ -26,23 +31,81 @@ def introspect(directory, what):
         return json.load(file)
 
 
-def build(directory, arguments):
-    """Whether the selected tests could be built. Stages that run at the same time share builds, hence the lock."""
+def parse(arguments):
+    """Further options go to meson. One with a value is written --option=value."""
+    parser = argparse.ArgumentParser(allow_abbrev=False)
+    for option in ("--suite", "--no-suite"):
+        parser.add_argument(option, action="append", default=[])
+    for option in ("--only", "--setup", "--num-processes"):
+        parser.add_argument(option)
+    options, rest = parser.parse_known_args(arguments)
+    options.names = [word for word in rest if not word.startswith("-")]
+    options.others = [word for word in rest if word.startswith("-")]
+    options.others += [f"--setup={options.setup}"] if options.setup else []
+    options.others += [f"--num-processes={options.num_processes}"] if options.num_processes else []
+    return options
+
+
+def suites_of(test):
+    """The first one and the test's name identify it."""
+    return [suite.split(":")[-1] for suite in test["suite"]]
+
+
+def spellings(test):
+    name = test["name"]
+    return [name, *(f"{suite}/{end}" for suite in suites_of(test) for end in ("", name, name.removeprefix(f"{suite}_")))]
+
+
+def sources_of(test, targets):
+    """The test's script, or the source files of its program."""
+    programs = [targets[each] for each in test["depends"] if test["cmd"][0] in targets[each]["filename"]]
+    sources = [path for program in programs for part in program["target_sources"] for path in part.get("sources", [])]
+    return {os.path.realpath(path) for path in [*sources, *test["cmd"]] if os.path.isabs(path)}
+
+
+def no_match(word, known):
+    stem = os.path.splitext(os.path.basename(word))[0].removeprefix("test_")
+    close = difflib.get_close_matches(word, set(known), 5) or difflib.get_close_matches(stem, set(known), 5)
+    sys.exit(f"No test matches '{word}'." + (f" Did you mean: {', '.join(close)}?" if close else ""))
+
+
+def select(tests, targets, options):
+    """Returns the selected tests, and the arguments that make meson select the same."""
+    suites, names = options.suite, options.names
+    if options.only:
+        found = [test for test in tests if options.only in spellings(test)]
+        found = found or [test for test in tests if os.path.realpath(options.only) in sources_of(test, targets)]
+        if not found:
+            no_match(options.only, [word for test in tests for word in spellings(test)])
+        suites, names = {suites_of(test)[0] for test in found}, {test["name"] for test in found}
+        if options.only.endswith("/"):
+            suites, names = [options.only[:-1]], []
+    known = {suite for test in tests for suite in suites_of(test)}
+    for suite in set(suites) - known:
+        no_match(suite, known)
+    suites = set(suites or known)  # Meson's default setup leaves out some suites unless they are named.
+    tests = [test for test in tests if suites.intersection(suites_of(test)) and set(options.no_suite).isdisjoint(suites_of(test))]
+    for name in set(names) - {test["name"] for test in tests}:
+        no_match(name, [test["name"] for test in tests])
+    arguments = [*(f"--suite={suite}" for suite in suites), *(f"--no-suite={suite}" for suite in options.no_suite), *set(names)]
+    return [test for test in tests if not names or test["name"] in names], arguments
+
+
+def ninja(directory, *targets):
+    if targets and subprocess.run(["ninja", "-C", directory, *targets]).returncode:
+        sys.exit(1)
+
+
+def build(directory, options):
+    """Builds what select() returns. Stages that run at the same time share builds, hence the lock."""
     with open(f"{directory.rstrip('/')}.lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if subprocess.run(["ninja", "-C", directory, "build.ninja"]).returncode:
-            return False
-        listed = subprocess.run(["meson", "test", "-C", directory, "--no-rebuild", "--list", *arguments], stdout=subprocess.PIPE, text=True)
-        selected = [(suites_of(line), line.split(" / ")[-1]) for line in listed.stdout.splitlines()]
-        files = {target["id"]: target["filename"] for target in introspect(directory, "targets")}
-        needed = {
-            os.path.relpath(path, os.path.realpath(directory))
-            for test in introspect(directory, "tests")
-            if ({suite.split(":")[-1] for suite in test["suite"]}, test["name"]) in selected
-            for target in test["depends"]
-            for path in files[target]
-        }
-        return not needed or subprocess.run(["ninja", "-C", directory, *sorted(needed)]).returncode == 0
+        ninja(directory, "build.ninja")
+        targets = {target["id"]: target for target in introspect(directory, "targets")}
+        selected, arguments = select(introspect(directory, "tests"), targets, options)
+        files = {path for test in selected for target in test["depends"] for path in targets[target]["filename"]}
+        ninja(directory, *sorted(os.path.relpath(path, os.path.realpath(directory)) for path in files))
+        return selected, arguments
 
 
 def meson_test(directory, logbase, arguments):
@@ -80,24 +143,22 @@ def result(test):
     return {"OK": "passed", "EXPECTEDFAIL": "passed", "SKIP": "skipped"}.get(test["result"], "failed")
 
 
-def suites_of(name):
-    return set(name.split(" / ")[0].split(":")[-1].split("+"))
+def definition_of(logged, selected):
+    """The selected test that has this result's command and environment. Some tests differ only by an added variable."""
+    same = [test for test in selected if logged["command"][-len(test["cmd"]):] == test["cmd"]]
+    return max(same, key=lambda test: sum(1 if logged["env"].get(key) == value else -1 for key, value in test["env"].items()))
 
 
-def setup_in(arguments):
-    return [word for pair in zip(arguments, arguments[1:]) if pair[0] == "--setup" for word in pair]
-
-
-def second_try(directory, logbase, arguments, tests):
+def second_try(directory, logbase, arguments, tests, selected):
     failed = [test for test in tests.values() if result(test) == "failed"]
     if len(failed) > MOST_REPEATED or not all(map(is_only_late, failed)):
         return []
     notes = []
     for test in failed:
         name = test["name"]
-        suite = name.split(" / ")[0].split(":")[-1].split("+")[0]  # the first, since the others are shared by tests of one name
+        defined = definition_of(test, selected)
         print(f"\n---- {name} missed a time bound, and is run once more by itself", flush=True)
-        again = meson_test(directory, f"again-{logbase}", [*setup_in(arguments), "--suite", suite, name.split(" / ")[1]])
+        again = meson_test(directory, f"again-{logbase}", [*arguments, "--suite", suites_of(defined)[0], defined["name"]])
         if name in again and result(again[name]) == "passed":
             tests[name] = again[name]
             notes.append(f"missed a time bound once, passed when run again: {name}")
@@ -130,14 +191,14 @@ def omissions(test):
 
 
 def main(directory, logbase, *arguments):
-    if not build(directory, arguments):
-        return 1
-    tests = meson_test(directory, logbase, arguments)
-    if not tests:
-        print("No test was run.")
+    options = parse(arguments)
+    selected, selection = build(directory, options)
+    tests = meson_test(directory, logbase, [*options.others, *selection])
+    if not tests or len(tests) != len(selected):
+        print(f"{len(selected)} tests were selected, and meson ran {len(tests)}.")
         return 1
     first = {name: test for name, test in tests.items() if result(test) == "failed"}
-    notes = second_try(directory, logbase, arguments, tests)
+    notes = second_try(directory, logbase, options.others, tests, selected)
     for test in first.values():
         show_failure(test)
     notes += [note for test in tests.values() for note in omissions(test)]

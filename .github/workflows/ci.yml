@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 4 * * 1' # New build tools can break a tree that has not changed.
 permissions:
   contents: read
 jobs:
@@ -20,7 +22,11 @@ jobs:
         with:
           fetch-depth: 0 # the compatibility gate builds the releases from the history
       - uses: mamba-org/setup-micromamba@v2
+      - name: Build and test with the newest tools
+        if: github.event_name == 'schedule'
+        run: tests/run.sh toolchain
       - name: Run the checks
+        if: github.event_name != 'schedule'
         run: |
           git config --global --add safe.directory "$PWD"
           .ci/run
