@@ -124,6 +124,25 @@ static void a_label_may_have_a_backslash_or_the_password(void **state)
     ts_server_stop(server);
 }
 
+static void the_longest_label_is_found(void **state)
+{
+    static const int modes[] = {WRITER, READER, RL_MAX_PERMITS};
+    char label[RL_MAX_LABEL + 1] = "";
+    rl_client *client = connected(1);
+
+    (void)state;
+    memset(label, 'x', RL_MAX_LABEL);
+    for (size_t i = 0; i < sizeof modes / sizeof *modes; i++) {
+        rl_request request = request_in(modes[i], LONG, 0);
+
+        request.label = label;
+        rl_lock *lock = acquired(client, request);
+        ts_equal(break_id(client, rl_lock_holder_id(lock)), RL_OK);
+        ts_equal(rl_release(lock), RL_LOST);
+    }
+    rl_client_free(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +151,7 @@ int main(void)
         REAL_TEST(a_quorum_decides),
         REAL_TEST(the_lock_of_another_library_stays),
         REAL_TEST(a_label_may_have_a_backslash_or_the_password),
+        REAL_TEST(the_longest_label_is_found),
     };
     return REAL_RUN("break", tests);
 }

@@ -36,6 +36,16 @@ grep -q ' redisReader' relocations || fail 'the check for relocations finds none
 nm -D --defined-only module.so | grep ' rl_acquire$' >symbols || fail 'a module no longer exports the public names'
 echo 'ok: calls within a module reach its own copy'
 
+# The manual's flags for a shared library that a non-PIE program links.
+if [ "${1:-}" != --ci ]; then
+    cc -shared -fPIC "${other_hiredis[@]}" -DRL_API= -Wl,-Bsymbolic-functions amalgamation/redlatch.c -lhiredis -pthread -o symbolic.so
+    ! readelf -rW symbolic.so | grep -E ' rli?_\w+' || fail 'with -Bsymbolic-functions, another copy could replace these'
+    echo 'int main(void) { const char *(*volatile version)(void) = rl_version; return !version(); }' >address.c
+    cc -fno-pie -no-pie "${other_hiredis[@]}" -include amalgamation/redlatch.h address.c ./symbolic.so -o address
+    ./address
+    echo 'ok: a non-PIE program takes the address of a function'
+fi
+
 # size_of LIMIT_KB FLAG...: builds the README's program, and checks its code and read-only data.
 size_of() {
     gcc -Os -DNDEBUG -ffunction-sections -fdata-sections -Wl,--gc-sections "${strict[@]}" "${other_hiredis[@]}" "${@:2}" \

@@ -254,6 +254,35 @@ static void a_redirected_check_needs_a_later_sync(void **state)
     end();
 }
 
+/* The query comes between a grant and the reply to its check. Its own reading of the canary would keep the check from writing one. */
+static void a_query_lets_a_check_record_a_loss(void **state)
+{
+    (void)state;
+    begin_warm(RL_TRUST_AUTO, RL_FENCE_NONE);
+    lose_keys(SERVER);
+    forget_logs();
+    struct rli_op *op = start_acquire("a", TTL, 0);
+    struct conn *c = execute();
+    size_t size = c->down_size;
+
+    c->down_size = (size_t)ts_resp_length(c->down, size);
+    SERVER->mute = false;
+    assert_true(move_down(0));
+    c->down_size = size;
+    drop_reply(c);
+    assert_non_null(node_of(0)->trust.granted.first);
+    struct rli_op *query = start(rli_op_new_inspect(&net.client->engine, "b", 1));
+
+    assert_true(move_down(0));
+    assert_int_equal(node_of(0)->trust.enrolling, RLI_ENROL_REPLACE);
+    cut(0);
+    SERVER->refuses = true;
+    deliver();
+    assert_int_not_equal(take(op, NULL), RL_OK);
+    (void)take(query, NULL);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +295,7 @@ int main(void)
         cmocka_unit_test(a_dead_backend_fails_only_its_own_locks),
         cmocka_unit_test(a_failed_sync_grants_nothing),
         cmocka_unit_test(a_redirected_check_needs_a_later_sync),
+        cmocka_unit_test(a_query_lets_a_check_record_a_loss),
     };
 
     return cmocka_run_group_tests_name("sync", tests, NULL, NULL);
