@@ -34,6 +34,7 @@ def cpp_tests_pass(old, new):
     with tempfile.TemporaryDirectory() as directory:
         fixtures, program = Path(directory) / "fixtures.o", Path(directory) / "test"
         sources = [support / name for name in ("check.c", "net.c", "server.c")]
+        sources += [support / "deployment.c", support / "router.c"] if old.since("0.6") else []
         output("cc", "-D_GNU_SOURCE", "-r", *sources, "-o", fixtures, *[flag for flag in flags if flag.startswith("-I")])
         for test in tests:
             output("c++", "-std=c++17", *WARNINGS, test, fixtures, "-o", program, *flags)

@@ -9,18 +9,29 @@ import threading
 from harness import expect, output
 
 ADDITIONS = ("RL_WITH_TLS", "RL_WITH_EVENT")  # These are off by default, and the other flags are on.
-writing = threading.Lock()
+working = threading.RLock()
 
 
-@functools.cache
-def written(version):
+def once(function):
+    """The checks of all releases share what is made of the new file, also when they run at the same time."""
+    cached = functools.cache(function)
+
+    def locked(*arguments):
+        with working:
+            return cached(*arguments)
+
+    return locked
+
+
+@once
+def one_file(version):
     output(sys.executable, "-B", version.source / "packaging/amalgamate.py", version.prefix / "amalgamation")
     return version.prefix / "amalgamation/redlatch.c"
 
 
-def one_file(version):
-    with writing:
-        return written(version)
+@once
+def compile_one_file(version, *flags):
+    return output("cc", *flags, one_file(version))
 
 
 def exports(path):
@@ -33,8 +44,8 @@ def one_file_keeps_its_exports(old, new):
     old.require("0.5", "one file")
     expected = {name for library in old.lib.glob("*.so") for name in re.findall(r" T (rl_\w+)", output("nm", "-D", library))}
     expect(len(expected) > 100, "the functions of the release were not found")
-    source, compiled = one_file(new), new.prefix / f"one-file-{old.name}.o"
-    output("cc", "-c", *(f"-D{flag}=1" for flag in ADDITIONS), source, "-o", compiled)
+    source, compiled = one_file(new), new.prefix / "one-file.o"
+    compile_one_file(new, "-c", *(f"-D{flag}=1" for flag in ADDITIONS), "-o", compiled)
     missing = expected - exports(compiled)
     missing |= {header.name for header in old.include.iterdir() if not source.with_name(header.name).exists()}
     expect(not missing, f"the one file lacks {sorted(missing)}")
@@ -48,7 +59,7 @@ def one_file_keeps_its_flags(old, new):
     defaults = {flag: int(flag not in ADDITIONS) for flag in flags}
 
     def code(values):
-        return output("cc", "-E", "-P", *(f"-D{flag}={value}" for flag, value in values.items()), one_file(new))
+        return compile_one_file(new, "-E", "-P", *(f"-D{flag}={value}" for flag, value in sorted(values.items())))
 
     by_default = code({})
     expect(code(defaults) == by_default, "a flag has another default")

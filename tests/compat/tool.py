@@ -179,7 +179,7 @@ def handover_statuses(old, new):
             (0, ["--check", "--from", primary], {}),
             (0, ["--from", replica], {}),
             (64, ["--from", "no port"], {}),
-            (69, ["--check"], {"REDLATCH_URLS": f"redis+sentinel://127.0.0.1:{ports.reserve()}/locks"}),
+            (69, ["--check", "--node-timeout", "200ms"], {"REDLATCH_URLS": f"redis+sentinel://127.0.0.1:{ports.reserve()}/locks"}),
             (77, ["--check"], as_locker),
             (78, ["--from", f"127.0.0.1:{servers.sentinel_port}"], {}),
             (78, ["--trust", "all"], {}),
