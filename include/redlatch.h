@@ -69,7 +69,7 @@ enum rl_status {
 };
 
 #define RL_FOREVER (-1)            /* a wait_ms without end */
-#define RL_OWNER_THREAD UINT64_MAX /* an rl_request.owner: the calling thread. Since 0.4 */
+#define RL_OWNER_THREAD UINT64_MAX /* an rl_request.owner: the calling thread, with all its fibers and coroutines. Since 0.4 */
 #define RL_MIN_TTL_MS 10
 #define RL_MAX_TTL_MS INT64_C(31536000000) /* 365 days */
 enum { RL_MAX_NODES = 32, RL_MAX_NAME = 512, RL_MAX_LABEL = 64, RL_MAX_PREFIX = 128 };
@@ -245,7 +245,8 @@ typedef struct rl_event {
     int32_t kind;         /* enum rl_event_kind */
     int32_t reason;       /* enum rl_lost_reason: of the loss; in jeopardy, of the loss that threatens */
     /* Of RL_EVENT_WAITING. Since 0.2. Until the first attempt has ended, status is RL_E_NO_QUORUM, and
-     * the report has RL_NODE_PENDING for each server whose answer is awaited. */
+     * the report has RL_NODE_PENDING for each server whose answer is awaited. But a call that has lined up behind another of its client
+     * is told RL_BUSY, even before a holder is known. */
     const rl_report *report; /* what the servers said last, and who holds the lock; until the callback returns */
     int64_t waited_ms;       /* since the call began */
     int32_t status;          /* what the last attempt came to: RL_BUSY, RL_E_NO_QUORUM ... */
@@ -566,7 +567,8 @@ RL_API int rl_lock_permit(const rl_lock *lock);
 
 /* ---- Owners ----------------------------------------------------------------------------------------------------------------------
  * rl_request.owner names one sequential flow of work within a client, such as a thread, a request or a transaction. A second request while
- * one of the same owner is under way is RL_E_INVALID. Whoever passes handles between threads must use a number, not RL_OWNER_THREAD. Imported
+ * one of the same owner is under way is RL_E_INVALID. Whoever passes handles between threads must use a number, not RL_OWNER_THREAD. So must
+ * fibers and coroutines, one number each: those of a thread would be one owner, and re-enter each other's locks. Imported
  * handles have no owner. Since 0.4.
  *
  * A request for a name that its owner holds is decided at once, and nothing is sent. An exclusive lock is re-entered by exclusive and read
