@@ -27,7 +27,7 @@ void ts_fail_at(const char *file, int line, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    print_error("ERROR: %s\n", text);
+    fprintf(stderr, "ERROR: %s\n", text); /* The print_error of cmocka 2 may write elsewhere. */
     _fail(file, line);
     abort(); /* _fail does not return */
 }
