@@ -290,6 +290,11 @@ static int remind(rl_client *client, const char *name)
 }
 #endif
 
+static int is_command(int argc, char **argv, const char *name, int words)
+{
+    return argc == words && strcmp(argv[2], name) == 0;
+}
+
 int main(int argc, char **argv)
 {
     rl_options options;
@@ -306,30 +311,30 @@ int main(int argc, char **argv)
     options.retry_max_ms = 4;
     if (argc < 4 || rl_client_new(argv[1], &options, &client, NULL) != RL_OK)
         return 2;
-    if (argc == 4 && strcmp(argv[2], "hold") == 0)
+    if (is_command(argc, argv, "hold", 4))
         hold(client, argv[3]);
-    else if (argc == 5 && strcmp(argv[2], "finish") == 0)
+    else if (is_command(argc, argv, "finish", 5))
         printf("%d\n", finish(client, argv[3], argv[4]));
-    else if (argc == 7 && strcmp(argv[2], "write") == 0)
+    else if (is_command(argc, argv, "write", 7))
         printf("%d\n", write_fenced(client, argv[3], argv[4], argv[5], argv[6]));
-    else if (argc == 6 && strcmp(argv[2], "contend") == 0)
+    else if (is_command(argc, argv, "contend", 6))
         printf("%d\n", contend(client, argv[3], argv[4], strtol(argv[5], NULL, 10)));
 #if RL_VERSION_NUMBER >= 200
-    else if (argc == 4 && strcmp(argv[2], "config") == 0)
+    else if (is_command(argc, argv, "config", 4))
         read_config(argv[3]);
 #endif
 #if RL_VERSION_NUMBER >= 400
-    else if (argc == 4 && strcmp(argv[2], "reenter") == 0)
+    else if (is_command(argc, argv, "reenter", 4))
         reenter(client, argv[3]);
-    else if (argc == 6 && strcmp(argv[2], "nest") == 0)
+    else if (is_command(argc, argv, "nest", 6))
         printf("%d\n", nest(client, argv[3], argv[4], argv[5]));
-    else if (argc == 5 && strcmp(argv[2], "batch") == 0)
+    else if (is_command(argc, argv, "batch", 5))
         status = batch(argv[1], &options, (int)strtol(argv[3], NULL, 10), argv[4]);
 #endif
 #if RL_VERSION_NUMBER >= 600
-    else if (argc == 5 && strcmp(argv[2], "break") == 0)
+    else if (is_command(argc, argv, "break", 5))
         printf("%d\n", rl_break(client, argv[3], strlen(argv[3]), strtoull(argv[4], NULL, 16), NULL));
-    else if (argc == 4 && strcmp(argv[2], "remind") == 0)
+    else if (is_command(argc, argv, "remind", 4))
         puts(remind(client, argv[3]) == RL_CANCELED ? "canceled" : "ended");
 #endif
     else
