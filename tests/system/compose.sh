@@ -33,14 +33,31 @@ eventually() {
     done
 }
 
-while read -r name command; do
-    [ "$name" != create-cluster ] || { create=$command && continue; }
-    mkdir "$servers_dir/$name"
-    (cd "$servers_dir/$name" && exec sh -c "exec $command" >log 2>&1 </dev/null) &
+start_service() {
+    mkdir -p "$servers_dir/$1"
+    (cd "$servers_dir/$1" && exec sh -c "exec $2" >log 2>&1 </dev/null) &
     server_pids+=($!)
     disown
+}
+
+while read -r name command; do
+    case $name in
+    create-cluster) create=$command ;;
+    sentinel-1) sentinel=$command ;;
+    *) start_service "$name" "$command" ;;
+    esac
 done <"$servers_dir/services"
+start_service sentinel-1 "$sentinel"
 eventually sh -c "$create" # as its restart policy does
+sh -c "$create"            # as a second `up` does
+
+eventually redis-cli -p 26390 sentinel myid
+id=$(cat "$servers_dir/said")
+redis-cli -p 26390 shutdown
+unset 'server_pids[-1]'
+start_service sentinel-1 "$sentinel"
+eventually redis-cli -p 26390 sentinel myid
+[ "$(cat "$servers_dir/said")" = "$id" ] || { echo 'a restarted Sentinel has lost its state' && exit 1; }
 
 mapfile -t urls < <(grep -hoE 'redis(\+[a-z]+)?://127[^ ]+:(639|2639|640)[0-9][^ ]*|redis://127.0.0.1:6390' bench/compose.yaml README.md)
 [ ${#urls[@]} -ge 4 ] || { echo "too few URLs: ${urls[*]}" && exit 1; }
