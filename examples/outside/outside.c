@@ -23,7 +23,7 @@ int main(int argc, char **argv)
     rl_lock *lock;
     int rc = rl_client_new(argv[1], NULL, &client, NULL);
     if (rc) {
-        fprintf(stderr, "%s\n", rl_strstatus(rc)); /* not the URL: it may hold a password */
+        fprintf(stderr, "%s\n", rl_last_error()); /* not the URL: it may hold a password */
         return 1;
     }
     rc = rl_acquire(client, argv[2], 10000, 2000, &lock);
@@ -32,7 +32,7 @@ int main(int argc, char **argv)
         rc = rl_release(lock);
     }
     if (rc) {
-        fprintf(stderr, "%s\n", rl_strstatus(rc));
+        fprintf(stderr, "%s\n", rl_last_error());
     }
     rl_client_free(client);
     return rc ? 1 : 0;

@@ -15,7 +15,17 @@ if not get_option('libdir').startswith('/') and not get_option('includedir').sta
   endforeach
   includedir = includedir / get_option('includedir')
 endif
-cmake_values += {'INCLUDEDIR': includedir}
+
+# A static library has to be linked with the dependencies that it was compiled for. Those in our own directory move with it.
+own_libdir = get_option('prefix') / get_option('libdir')
+link_directories = []
+foreach needed : want_shared ? [] : [hiredis_dep, tls_dep, event_dep]
+  if needed.found()
+    directory = needed.get_variable(pkgconfig: 'libdir', default_value: own_libdir)
+    link_directories += directory == own_libdir ? '${_redlatch_libdir}' : directory
+  endif
+endforeach
+cmake_values += {'INCLUDEDIR': includedir, 'LINK_DIRECTORIES': ';'.join(link_directories)}
 foreach name : ['redlatch-config', 'redlatch-config-version']
   configure_file(
     input: name + '.cmake.in',

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # Programs outside the checkout take and release a lock, with each kind of library: installed from the release archive and found by
-# pkg-config and CMake; and built from the archive or a git URL, as a subproject of meson or CMake.
+# pkg-config and CMake; and built from the archive or a git URL, as a subproject of meson or CMake. What CMake installs has to
+# serve the same programs as what meson installs.
 #
 # usage: outside.sh DIRECTORY     works in DIRECTORY, which must be new or empty; prints a line beginning with "ok: " for each thing
 #                                 that works, or with "skipped: "
@@ -33,6 +34,17 @@ git init --quiet --initial-branch=main "$sources"
 git -C "$sources" add --all
 git -C "$sources" -c user.name=test -c user.email=test@localhost commit --quiet --message sources
 
+# The static libraries are built for a hiredis outside the linker's path, which their packages then have to name.
+own_hiredis=$work/hiredis
+mkdir "$own_hiredis"
+ln -s "$("${CC:-cc}" -print-file-name=libhiredis.so)" "$own_hiredis"
+sed "s|^libdir=.*|libdir=$own_hiredis|" "$(pkg-config --variable=pcfiledir hiredis)/hiredis.pc" >"$own_hiredis/hiredis.pc"
+
+# with_hiredis_for KIND COMMAND...
+with_hiredis_for() {
+    if [ "$1" = static ]; then PKG_CONFIG_PATH=$own_hiredis:${PKG_CONFIG_PATH-} "${@:2}"; else "${@:2}"; fi
+}
+
 install_kind() {
     local kind=$1
     meson setup "$work/$kind" "$sources" --prefix="$work/prefix-$kind" --libdir="$libdir" -Ddefault_library="$kind" -Dtests=disabled \
@@ -53,7 +65,7 @@ by_pkg_config() {
     cp -r examples/outside "$directory"
     PKG_CONFIG_PATH=$work/prefix-$kind/$libdir/pkgconfig make -C "$directory" CFLAGS='-Wall -Wextra -Werror' outside outside_loop
     LD_LIBRARY_PATH=$work/prefix-$kind/$libdir runs "$directory/outside" "$directory/outside_loop"
-    echo "ok: pkg-config, default_library=$kind"
+    echo "ok: pkg-config, $kind"
 }
 
 # cmake_with KIND DIRECTORY SOURCES
@@ -75,12 +87,13 @@ by_cmake() {
     local kind=$1 directory=$work/cmake-$1
     mv "$work/prefix-$kind" "$work/moved-$kind" # the package finds all from where it is
     cmake_with "$kind" "$directory" examples/outside
-    cmake --build "$directory"
+    cmake --build "$directory" --verbose | tee "$work/out"
+    [[ $kind != static* ]] || grep -qF -- "-L$own_hiredis" "$work/out" || fail "$kind: find_package links another hiredis"
     runs "$directory/outside" "$directory/outside_loop"
     cmake_refuses "$kind" 0.99 REQUIRED
     cmake_refuses "$kind" 1 REQUIRED
     cmake_refuses "$kind" 0.2 REQUIRED COMPONENTS nonsense
-    echo "ok: CMake, default_library=$kind"
+    echo "ok: find_package, $kind"
 }
 
 # A parent with a default_library of its own, which redlatch is to follow. The static one has the archive of meson dist, the shared one a git URL.
@@ -136,6 +149,23 @@ by_fetch_content() {
     echo "ok: CMake's FetchContent, $kind"
 }
 
+# The tool, its data and the forwarding libraries of 0.1 are meson's alone.
+library_files() {
+    (cd "$1" && find include "$libdir" ! -type d | grep -vE '\.so\.0(\.[01]\.[0-9]+)?$|/systemd/' | sort)
+}
+
+# This uses the build of by_fetch_content, to save a compilation.
+install_by_cmake() {
+    local kind=$1 build=$work/fetched-$1 prefix=$work/prefix-$1-by-cmake
+    mkdir "$work/unasked-$kind"
+    cmake --install "$build" --prefix "$work/unasked-$kind"
+    ! find "$work/unasked-$kind" ! -type d | grep -v '\.so\.0\.' || fail 'a subproject installs these without REDLATCH_INSTALL'
+    cmake "$build" -DREDLATCH_INSTALL=ON -DCMAKE_INSTALL_LIBDIR:PATH="$libdir"
+    cmake --build "$build"
+    cmake --install "$build" --prefix "$prefix"
+    diff <(library_files "$work/moved-$kind") <(library_files "$prefix") || fail 'meson (<) and CMake (>) install different files'
+}
+
 lacks_cluster() {
     ! nm "$1" | grep -w rli_cluster || fail "$1 contains a module that was left out"
     nm "$1" | grep -w rli_sentinel || fail "$1 lacks a module that was not left out"
@@ -163,9 +193,14 @@ project(parent C)
 add_library(hiredis::hiredis INTERFACE IMPORTED)
 target_include_directories(hiredis::hiredis INTERFACE $(pkg-config --variable=includedir hiredis | sed 's|/hiredis$||'))
 target_link_libraries(hiredis::hiredis INTERFACE $(pkg-config --libs hiredis))
+set(REDLATCH_INSTALL ON)
 add_subdirectory("$sources" redlatch)
 add_executable(outside "$sources/examples/outside/outside.c")
 target_link_libraries(outside PRIVATE redlatch::redlatch)
+add_library(bundle STATIC "$sources/examples/outside/outside.c")
+target_link_libraries(bundle PRIVATE redlatch::redlatch)
+install(TARGETS bundle EXPORT bundle)
+install(EXPORT bundle DESTINATION cmake)
 END
     ! cmake -S "$project" -B "$project/refused" -DREDLATCH_TLS=ON -DCMAKE_DISABLE_FIND_PACKAGE_OpenSSL=ON >"$work/out" 2>&1 ||
         fail 'TLS without OpenSSL is not refused'
@@ -176,14 +211,28 @@ END
     lacks_cluster "$project/build/outside"
     ! ldd "$project/build/outside" | grep libssl || fail 'REDLATCH_TLS=OFF links OpenSSL'
     echo "ok: CMake's add_subdirectory"
+
+    cmake --install "$project/build" --prefix "$work/moved-bundle"
+    mkdir "$project/user"
+    echo 'int main_is_in_the_bundle;' >"$project/user/user.c"
+    printf '%s\n' 'cmake_minimum_required(VERSION 3.16)' 'project(user C)' 'find_package(redlatch REQUIRED)' \
+        "include($work/moved-bundle/cmake/bundle.cmake)" 'add_executable(outside user.c)' 'target_link_libraries(outside bundle)' \
+        >"$project/user/CMakeLists.txt"
+    cmake_with bundle "$project/user/build" "$project/user"
+    cmake --build "$project/user/build"
+    runs "$project/user/build/outside"
+    echo 'ok: an exported static library that bundles redlatch'
 }
 
 for kind in shared static; do
-    install_kind "$kind"
+    with_hiredis_for "$kind" install_kind "$kind"
     by_pkg_config "$kind"
     if command -v cmake >/dev/null; then
         by_cmake "$kind"
-        by_fetch_content "$kind"
+        with_hiredis_for "$kind" by_fetch_content "$kind"
+        install_by_cmake "$kind"
+        by_pkg_config "$kind-by-cmake"
+        by_cmake "$kind-by-cmake"
     else
         echo 'skipped: cmake is not installed'
     fi

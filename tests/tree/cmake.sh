@@ -18,6 +18,7 @@ cmake -S "$(dirname "$0")/../.." -B "$work/build" -Werror=dev -DCMAKE_EXPORT_COM
 sed -nE 's|^ *"file": ".*/([^/]+)/([^/]+)",?$|\1_\2|p' "$work/build/compile_commands.json" | sed 's/^build_//' | sort >"$work/cmake"
 diff "$work/meson" "$work/cmake" || { echo 'meson (<) and CMake (>) compile different sources' && exit 1; }
 grep -x 'REDLATCH_USDT:STRING=auto' "$work/build/CMakeCache.txt"
+grep -q redlatch-config.cmake "$work/build/cmake_install.cmake" || { echo 'a build by itself does not install' && exit 1; }
 
 # The versions of hiredis export different include directories.
 source=$(realpath "$(dirname "$0")/../..")
