@@ -139,13 +139,13 @@ static bool number(struct parser *p, struct rli_slice part, uint32_t max, int fa
 /* Each kind of URL has a pair of schemes, without and with TLS, in the order of enum rli_url_kind. */
 #define SCHEME_PAIR(kind, name, port) kind, kind##_TLS,
 #define SCHEME_NAMES(kind, name, port)                                                                                             \
-    [kind] = {"redis+" #name, "valkey+" #name}, [kind##_TLS] = {"rediss+" #name, "valkeys+" #name},
+    [kind] = {"redis+" #name, "valkey+" #name, "tcp+" #name}, [kind##_TLS] = {"rediss+" #name, "valkeys+" #name},
 enum scheme { TCP, TLS, RLI_TOPOLOGIES(SCHEME_PAIR) UNIX, OTHER_SENTINEL, UNKNOWN };
 
 static enum scheme scheme_of(struct rli_slice name)
 {
     static const char *const schemes[][6] = {
-        [TCP] = {"redis", "valkey"},
+        [TCP] = {"redis", "valkey", "tcp"},
         [TLS] = {"rediss", "valkeys"},
         [UNIX] = {"unix", "redis+unix", "valkey+unix", "redis+socket", "redis-socket"},
         /* Other clients put the service, the database and the passwords of these in other places. */
@@ -158,22 +158,29 @@ static enum scheme scheme_of(struct rli_slice name)
     return scheme;
 }
 
-static bool starts_with_scheme(struct rli_slice part)
+static bool starts_with_tcp(const char *text, const char *end)
+{
+    return end - text >= 3 && scheme_of((struct rli_slice){text, text + 3}) == TCP;
+}
+
+/* Does another URL begin at this part of `url`? With the other schemes, a password has always been free to contain "tcp://". */
+static bool starts_with_scheme(const char *url, struct rli_slice part)
 {
     size_t length = (size_t)(part.to - part.from);
     const char *colon = memchr(part.from, ':', length < MAX_SCHEME ? length : MAX_SCHEME);
 
     return colon && part.to - colon >= 3 && memcmp(colon, "://", 3) == 0 &&
-           scheme_of((struct rli_slice){part.from, colon}) != UNKNOWN;
+           scheme_of((struct rli_slice){part.from, colon}) != UNKNOWN &&
+           (!starts_with_tcp(part.from, part.to) || starts_with_tcp(url, part.to));
 }
 
 /* Where another URL seems to begin in what would be user and password, or NULL. */
-static const char *hidden_url(struct rli_slice part)
+static const char *hidden_url(const char *url, struct rli_slice part)
 {
     const char *at = find(part, '@');
 
     for (; part.from < part.to; part.from++)
-        if (starts_with_scheme(part))
+        if (starts_with_scheme(url, part))
             return part.from;
     return at ? find_scheme_end((struct rli_slice){at, part.to}) : NULL;
 }
@@ -183,7 +190,7 @@ static const char *hidden_url(struct rli_slice part)
 static bool credentials(struct parser *p, struct rli_url *url, struct rli_slice part)
 {
     static const char *const nobody[] = {"", ":", "default:", NULL};
-    const char *colon = find(part, ':'), *hidden = hidden_url(part);
+    const char *colon = find(part, ':'), *hidden = hidden_url(p->written.scheme.from, part);
 
     if (hidden)
         return refuse(p, hidden, RL_FAULT_URL_SEPARATOR);
@@ -577,11 +584,12 @@ static bool is_quote(char c)
  * or at the end of the line. */
 static const char *end_of_url(struct rli_slice list)
 {
+    const char *url = list.from;
     const char *gap = NULL; /* where the blanks and semicolons before list.from begin */
 
     while (list.from < list.to && !strchr(",\r\n", *list.from)) {
         size_t skip = *list.from == ';' ? 1 : rli_text_blank(list);
-        if (gap && !skip && starts_with_scheme((struct rli_slice){list.from + is_quote(*list.from), list.to}))
+        if (gap && !skip && starts_with_scheme(url, (struct rli_slice){list.from + is_quote(*list.from), list.to}))
             break;
         if (!skip)
             gap = NULL;

@@ -154,6 +154,7 @@ static void ambiguous_urls_are_refused(void **state)
         {"redis://:p@a|redis://:p@b", RL_FAULT_URL_SEPARATOR},
         {"redis://a:1redis://:p@b", RL_FAULT_URL_SEPARATOR},
         {"redis://:p@a tcp://:p@b", RL_FAULT_URL_SEPARATOR},
+        {"tcp://a:1tcp://:p@b", RL_FAULT_URL_SEPARATOR},
         {"unix:///a|unix:///b", RL_FAULT_URL_SEPARATOR},
         {"redis://:p@a\nu:p@b", RL_FAULT_URL_NO_SCHEME},
         {"redis://:secret\n@a", RL_FAULT_URL_LINE_BREAK},

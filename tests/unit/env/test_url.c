@@ -36,6 +36,9 @@ static const struct form forms[] = {
     {"redis://:hush\xc3\xa4@h", "h", NULL, NULL, "hush\xc3\xa4", 6379, 0, "redis://h"},
     {"REDIS://h", "h", NULL, NULL, NULL, 6379, 0, NULL},
     {"Valkey://:hush@h:70", "h", NULL, NULL, "hush", 70, 0, "Valkey://h:70"},
+    {"tcp://h:70", "h", NULL, NULL, NULL, 70, 0, NULL},
+    {"TCP://hush1:hush2@h/3", "h", NULL, "hush1", "hush2", 6379, 3, "TCP://h/3"},
+    {"redis://:hush tcp://@h", "h", NULL, NULL, "hush tcp://", 6379, 0, "redis://h"},
     {"redis+unix:///s", NULL, "/s", NULL, NULL, 0, 0, NULL},
     {"unix:///run/redis.sock", NULL, "/run/redis.sock", NULL, NULL, 0, 0, NULL},
     {"unix:///", NULL, "/", NULL, NULL, 0, 0, NULL},
@@ -442,8 +445,8 @@ static bool is_host(const char *raw, bool bracketed)
 /* Blanks around it, a semicolon behind it, capitals in the scheme, and its other names mean nothing. */
 static const char *plain_scheme(const char *text)
 {
-    static const char *const names[][2] = {{"redis", "redis"},   {"valkey", "redis"}, {"rediss", "redis"},
-                                           {"valkeys", "redis"}, {"unix", "unix"},    {"redis+unix", "unix"}};
+    static const char *const names[][2] = {{"redis", "redis"}, {"valkey", "redis"},    {"rediss", "redis"}, {"valkeys", "redis"},
+                                           {"unix", "unix"},   {"redis+unix", "unix"}, {"tcp", "redis"}};
     static char plain[512];
     const char *colon;
 
