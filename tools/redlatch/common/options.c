@@ -361,7 +361,9 @@ static bool has_stray_url(const struct options *options)
     for (size_t i = 0; options->urls && options->operands[0] && i < sizeof schemes / sizeof *schemes; i++)
         if (!strncasecmp(options->operands[0], schemes[i], strlen(schemes[i])))
             return true;
-    return false;
+    /* Beside other URLs, this may well be the name of a lock. */
+    return options->urls && options->operands[0] && strcasestr(options->urls, "tcp://") &&
+           !strncasecmp(options->operands[0], "tcp://", strlen("tcp://"));
 }
 
 bool options_read(struct options *ret, enum command command, int argc, char **argv)
