@@ -373,6 +373,13 @@ static bool prepare(struct rli_tls *tls, const char *host)
     return expect(tls, context->server_name[0] ? context->server_name : host);
 }
 
+/* Once OpenSSL has been initialized, this call fails only after OPENSSL_cleanup. */
+const char *rli_tls_unavailable(void)
+{
+    return OPENSSL_init_crypto(0, NULL) ? NULL
+                                        : "TLS: OpenSSL has shut down; free the client before exit, or set OPENSSL_INIT_NO_ATEXIT";
+}
+
 struct rli_tls *rli_tls_new(struct rli_tls_context *context, uint32_t node, const char *host, const struct rli_url *origin)
 {
     struct rli_tls *tls = rli_calloc(sizeof *tls);

@@ -24,6 +24,9 @@ void rli_tls_context_renew(struct rli_tls_context *context, struct rli_tls_conte
 /* The node has another server: its ticket is dropped. */
 void rli_tls_forget(struct rli_tls_context *context, uint32_t node);
 
+/* Why this process can make no more connections, or NULL. */
+const char *rli_tls_unavailable(void);
+
 /* A connection to that node, whose certificate has to be for that host. NULL: out of memory.
  * origin: NULL, or the URL whose sources have announced the host. The certificate then has to be for a host of that URL; the announced
  * host is enough only with the user's own CA, because anybody can get a public certificate for a host of their own (T8). */
