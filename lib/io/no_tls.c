@@ -24,6 +24,11 @@ void rli_tls_context_renew(struct rli_tls_context *context, struct rli_tls_conte
     (void)context, (void)fresh;
 }
 
+const char *rli_tls_unavailable(void)
+{
+    return NULL;
+}
+
 struct rli_tls *rli_tls_new(struct rli_tls_context *context, uint32_t node, const char *host, const struct rli_url *origin)
 {
     (void)origin, (void)context, (void)node, (void)host;

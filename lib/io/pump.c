@@ -86,6 +86,11 @@ static void connected(struct rli_node *node, struct rli_link *link, rli_instant 
         rli_node_connected(node, now);
         return;
     }
+    const char *fault = rli_tls_unavailable();
+    if (fault) {
+        rli_node_insecure(node, fault, false, now);
+        return;
+    }
     link->tls = rli_tls_new(node->env->tls, node->index, node->url->host, node->origin);
     if (link->tls)
         node->conn.securing = true;

@@ -509,6 +509,28 @@ static void stopped_in_the_handshake(void **state)
     takes_a_lock(state);
 }
 
+static int connect_after_cleanup(int out, void *unused)
+{
+    const rl_tls tls = {.size = sizeof tls, .ca_file = cert_path("ca", "crt")};
+    rl_options options = secured(&tls);
+    rl_client *client = client_with(good.url, &options);
+    rl_lock *lock;
+
+    (void)unused;
+    OPENSSL_cleanup(); /* as its exit handler does */
+    ts_equal(rl_acquire(client, "late", LONG, 0, &lock), RL_E_NO_QUORUM);
+    _exit(dprintf(out, "%s", rl_last_error()) < 0);
+}
+
+static void the_end_of_openssl_is_named(void **state)
+{
+    char error[1024] = "";
+
+    (void)state;
+    ts_equal(ts_fork(connect_after_cleanup, NULL, error, sizeof error - 1, NULL), 0);
+    ts_check(strstr(error, "OPENSSL_INIT_NO_ATEXIT"), "%s", error);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -521,6 +543,7 @@ int main(void)
         ts_test(certificates_can_be_read_anew),
         ts_test(faults_of_files_are_named),
         ts_test(others_use_openssl_too),
+        ts_test(the_end_of_openssl_is_named),
         ts_test(a_revoked_certificate),
         ts_test(a_stricter_check_begins_anew),
         ts_test(reconnects_do_not_grow),

@@ -102,6 +102,11 @@ void rli_lookup_drop(struct rli_lookup *lookup)
 
 /* ---- The stage --------------------------------------------------------------------------------------------------------------------------- */
 
+const char *rli_tls_unavailable(void)
+{
+    return NULL;
+}
+
 struct rli_tls *rli_tls_new(struct rli_tls_context *context, uint32_t node, const char *host, const struct rli_url *origin)
 {
     (void)origin, (void)context, (void)node, (void)host;
