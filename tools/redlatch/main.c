@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* main.c - redlatch, the command line tool: finds the command and its options. redlatch(1) is the manual. */
+#include "common/cancel.h"
 #include "common/commands.h"
 #include "common/options.h"
 #include "terminal/say.h"
@@ -72,6 +73,22 @@ static int help(const char *name)
     return 0;
 }
 
+static void end_by(int number)
+{
+    _exit(die_by(number));
+}
+
+/* The first process of a container gets no signal that it does not handle. Commands that have to clean up replace these handlers. */
+static void end_on_signals_as_process_one(void)
+{
+    static const int numbers[] = {SIGINT, SIGTERM};
+    struct sigaction action;
+
+    for (size_t i = 0; getpid() == 1 && i < sizeof numbers / sizeof *numbers; i++)
+        if (sigaction(numbers[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+            sigaction(numbers[i], &(struct sigaction){.sa_handler = end_by}, NULL);
+}
+
 int main(int argc, char **argv)
 {
     struct options options = {
@@ -87,6 +104,7 @@ int main(int argc, char **argv)
     };
     const char *name = argc > 1 ? argv[1] : "";
 
+    end_on_signals_as_process_one();
     if (!strcmp(name, "--help") || !strcmp(name, "-h"))
         return help(argc > 2 ? argv[2] : NULL);
     if (!strcmp(name, "--version"))

@@ -115,6 +115,29 @@ static void as_process_one(void **state)
     ts_check(!ts_exists(server, "rl:one"), "not released");
 }
 
+static void other_commands_end_as_process_one(void **state)
+{
+    (void)state;
+    if (system("unshare --pid --fork true 2>/dev/null") != 0)
+        skip(); /* not allowed here */
+    ts_equal(run_tool("lock", "-t", "1m", "first"), 0);
+    struct tool waiter = start_on_terminal("unshare", "--pid", "--kill-child", TOOL, "wait", "first");
+    struct tool observer = start_program("unshare", "--pid", "--kill-child", TOOL, "elect", "--observe", "vacant");
+    await_text(&waiter, "waiting");
+    await_text(&observer, "\n");
+    kill(child_of(waiter.child.pid), SIGTERM);
+    kill(child_of(observer.child.pid), SIGINT);
+    ts_equal(end_of(&waiter), 128 + SIGTERM);
+    ts_equal(end_of(&observer), 128 + SIGINT);
+}
+
+static void the_status_may_share_an_output(void **state)
+{
+    (void)state;
+    says("hi\nended code=0\n", "run", "--status-fd", "1", "output", "echo", "hi");
+    says("hi\nended code=0\n", "run", "--status-fd", "2", "-c", "output", "echo hi >&2");
+}
+
 /* ---- What is left -------------------------------------------------------------------------------------------------------------------- */
 
 /* Case X11 */
@@ -223,6 +246,8 @@ int main(void)
                                        ts_test(typed_without_a_shell),
                                        ts_test(with_timeout),
                                        ts_test(as_process_one),
+                                       ts_test(other_commands_end_as_process_one),
+                                       ts_test(the_status_may_share_an_output),
                                        ts_test(at_least),
                                        ts_test(tells_a_program),
                                        ts_test(what_the_command_leaves),

@@ -54,6 +54,8 @@ static void operands_are_not_misread(void **state)
     expect(64, "commas", "status", "--urls", ts_server_url(server), "redis://other", "job");
     expect(64, "twice", "status", "--urls", ts_server_url(server), "--urls", "unix:///other", "job");
     says("300000\n", "run", "-t", "5 min", "-s", "sigterm", "--fence", "None", "other", "printenv", "REDLATCH_TTL_MS");
+    expect(64, "commas", "run", "--urls", "tcp://127.0.0.1:x", "tcp://127.0.0.1:y", "true");
+    says("", "run", "--urls", ts_server_url(server), "tcp://name", "true");
     expect(64, "invalid duration", "run", "-t", "1m30", "other", "true");
     expect(64, "--signal", "run", "-s", "15x", "other", "true");
     expect(78, "password", "status", "--urls", "unix:///s?password=hush", "job");
@@ -63,7 +65,18 @@ static void operands_are_not_misread(void **state)
 static void spellings_of_flock(void **state)
 {
     (void)state;
-    says("a b\n", "run", "-e", "flock", "-c", "echo a $0 | sed s/sh/b/");
+    static const char *const shells[][2] = {{"SHELL=/bin/bash", "/bin/bash\n"},
+                                            {"SHELL=/bin/false", "sh\n"},
+                                            {"SHELL=/none/bash", "sh\n"},
+                                            {"SHELL=", "sh\n"},
+                                            {"-uSHELL", "sh\n"}};
+    for (size_t i = 0; i < sizeof shells / sizeof *shells; i++)
+        assert_string_equal(output_of((const char *[]){"env", shells[i][0], TOOL, "run", "-e", "flock", "-c", "echo $0", NULL}),
+                            shells[i][1]);
+    assert_string_equal(output_of((const char *[]){"env", "SHELL=/bin/bash", TOOL, "run", "-c", "bash", "echo $0", NULL}), "sh\n");
+    expect(64, "missing NAME", "run", "sh", "-c", "echo hi");
+    expect(64, "missing NAME", "elect", "/bin/bash", "-c", "echo hi");
+    says("hi\n", "run", "sh/publish", "-c", "echo hi");
     says("hi\n", "run", "--exclusive", "flock", "--command", "echo hi");
     says("hi\n", "elect", "flock", "-c", "echo hi");
     expect(64, "single argument", "run", "flock", "-c", "echo", "hi");

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -214,6 +215,27 @@ static struct end_message conclude(const struct front *f)
 
 /* ---- The start ----------------------------------------------------------------------------------------------------------------- */
 
+static const char *last_part(const char *path)
+{
+    return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+}
+
+static bool is_shell(const char *name)
+{
+    static const char *const shells[] = {"sh", "ash", "bash", "dash", "ksh", "mksh", "zsh", "csh", "tcsh", "fish"};
+
+    for (size_t i = 0; i < sizeof shells / sizeof *shells; i++)
+        if (!strcmp(last_part(name), shells[i]))
+            return true;
+    return false;
+}
+
+/* flock(1) uses any $SHELL, but strings that were written for sh have to work under fish or nologin too. */
+static bool is_bash(const char *shell)
+{
+    return shell && !strcmp(last_part(shell), "bash") && (!strchr(shell, '/') || access(shell, X_OK) == 0);
+}
+
 /* NAME [--] COMMAND [ARGUMENT...], or as with flock(1), NAME -c STRING */
 static bool read_operands(struct run *run, const struct options *options)
 {
@@ -232,6 +254,10 @@ static bool read_operands(struct run *run, const struct options *options)
         return say("%s: options go before the NAME; put '--' before a command that starts with '-'", *run->command), false;
     if (!options->by_shell && !is_string)
         return true;
+    if (is_string && is_shell(run->name)) /* An empty variable has probably taken the NAME away. */
+        return say("missing NAME before '%s -c'; for a lock of that name, put -c first", run->name), false;
+    if (is_string && is_bash(getenv("SHELL")))
+        by_shell[0] = getenv("SHELL");
     if (run->command[1])
         return say("-c takes the COMMAND as a single argument; quote it"), false;
     by_shell[2] = *run->command;
@@ -287,7 +313,8 @@ static int run_under_lease(struct run *run, struct options *options)
 
     if (!read_operands(run, options) || !read_times(run, options))
         return EXIT_USAGE;
-    if (options->status_fd >= 0 && fcntl((int)options->status_fd, F_SETFD, FD_CLOEXEC) != 0) {
+    if (options->status_fd >= 0 &&
+        fcntl((int)options->status_fd, F_SETFD, options->status_fd > STDERR_FILENO ? FD_CLOEXEC : 0) != 0) {
         say("--status-fd %d: %s", (int)options->status_fd, strerror(errno));
         return EXIT_USAGE;
     }
