@@ -187,11 +187,27 @@ static enum obstacle look(rl_client *client, const rl_request *request, bool que
     return obstacle;
 }
 
-bool enclosing_blocks(rl_client *client, const rl_request *request, bool queued)
+static size_t count_entries(const char *variable)
+{
+    size_t count = 0;
+
+    for (const char *at = entries(variable); *at; at++)
+        count += *at != ' ' && (at[1] == ' ' || !at[1]);
+    return count;
+}
+
+/* The name alone does not tell: another prefix can make the same key of another name, and versions before 0.4 pass no names on. */
+static bool may_hold(const char *name, const struct holder *met)
+{
+    return enclosing_has_name(name) || count_entries(HELD_VARIABLE) > count_entries(HOLDERS_VARIABLE) || met->others ||
+           (*met->id && strstr(entries(HOLDERS_VARIABLE), met->id));
+}
+
+bool enclosing_blocks(rl_client *client, const rl_request *request, const struct holder *met, bool queued)
 {
     rl_report *report;
 
-    if (!enclosing_exists() || rl_report_new(&report))
+    if (!enclosing_exists() || !may_hold(request->name, met) || rl_report_new(&report))
         return false;
     enum obstacle obstacle = look(client, request, queued, report);
     /* A permit that is being handed over has no holder for a moment, so one look at the waiters proves nothing. */

@@ -48,7 +48,8 @@ bool enclosing_is(const struct holder *holder, struct enclosing *ret);
 bool enclosing_covers(const struct holder *holder, const rl_request *request);
 
 /* Would a request that was refused wait until an enclosing run has ended? That is so if such runs hold what it needs, or if it is queued
- * behind a waiter who waits for them. `queued` says whether the caller itself is among the waiters. */
-bool enclosing_blocks(rl_client *client, const rl_request *request, bool queued);
+ * behind a waiter who waits for them. `queued` says whether the caller itself is among the waiters. `met` is what the
+ * refusal has told of a holder, which may save an inspection. */
+bool enclosing_blocks(rl_client *client, const rl_request *request, const struct holder *met, bool queued);
 
 #endif

@@ -16,13 +16,14 @@ struct holder {
     enum mode { MODE_EXCLUSIVE, MODE_SHARED, MODE_PERMIT } mode;
     int permit;     /* with MODE_PERMIT */
     bool forgotten; /* no majority has a holder, but a grace period runs for another left_ms */
+    bool split;     /* no majority has a holder, and our own attempt got none either */
     /* Only holders_find_waits sets these. */
     char waits_for[96];    /* an escaped name; "" = none is known */
     uint32_t wanted_names; /* of which that is the first */
     bool deadlocked;
 };
 
-/* Reads the holder from the report of rl_inspect. */
+/* Reads the holder from the report of rl_inspect, or of a wait. */
 void holder_read(const rl_report *report, struct holder *ret);
 
 /* "held by web-3:812 (8.4 s left)". Returns text. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* progress.c - a thread that inspects the lock once a second. The library's own events come only every check_ms. */
+/* progress.c - a thread that inspects the lock once a second. The library's own events come only every check_ms. They
+ * have to do while a server is down, because the end of the wait would be held up by an inspection that waits for that server. */
 #include "progress.h"
 
 #include "common/cause.h"
@@ -9,10 +10,11 @@
 #include "terminal/say.h"
 #include "terminal/wrap.h"
 
+#include <redlatch_stats.h>
+
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdatomic.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -24,11 +26,38 @@ static struct {
     const char *name;
     struct holder first; /* as the caller found it */
     int64_t since;
-    _Atomic int64_t grace_end;
+    pthread_mutex_t mutex; /* for `last` */
+    struct attempt {
+        int status; /* RL_OK = none is known */
+        struct holder holder;
+        int64_t grace_end;
+    } last;
     int stop; /* an eventfd */
     pthread_t thread;
     bool started;
-} progress;
+} progress = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+static struct attempt last_attempt(void)
+{
+    pthread_mutex_lock(&progress.mutex);
+    struct attempt last = progress.last;
+    pthread_mutex_unlock(&progress.mutex);
+    return last;
+}
+
+static bool minority_is_down(size_t *ret_servers)
+{
+    rl_stats_node_values node = {.size = sizeof node};
+    rl_stats *stats = NULL;
+    size_t servers = 0, up = 0;
+
+    if (rl_stats_new(&stats) == RL_OK && rl_client_stats(progress.client, stats) == RL_OK)
+        for (; rl_stats_node(stats, servers, &node) == RL_OK; servers++)
+            up += node.up;
+    rl_stats_free(stats);
+    *ret_servers = servers;
+    return up > servers / 2 && up < servers;
+}
 
 /* A holder's time left is not shown: it would read as a countdown, although most locks are renewed. */
 static void describe_holder(const struct holder *holder, char words[WORDS_SIZE])
@@ -45,13 +74,17 @@ static void describe_holder(const struct holder *holder, char words[WORDS_SIZE])
 static void describe(rl_report *report, char words[WORDS_SIZE])
 {
     char time[TIME_SIZE];
-    struct look look;
-    int rc = look_at(progress.client, progress.name, strlen(progress.name), report, &look);
-    int64_t grace_ms = atomic_load(&progress.grace_end) - now_ms();
+    struct attempt last = last_attempt();
+    struct look look = {.holder = last.holder};
+    size_t servers;
+    int rc = minority_is_down(&servers) && last.status
+                 ? last.status
+                 : look_at(progress.client, progress.name, strlen(progress.name), report, &look);
+    int64_t grace_ms = last.grace_end - now_ms();
 
     if (rc < 0)
         snprintf(words, WORDS_SIZE, "too few servers answer");
-    else if (grace_ms > 0 && look.holder.servers <= rl_report_count(report) / 2)
+    else if (grace_ms > 0 && look.holder.servers <= servers / 2)
         snprintf(words, WORDS_SIZE, "a grace period ends in %s", time_words(grace_ms + TICK_MS - 1, false, time));
     else if (rc == RL_OK)
         snprintf(words, WORDS_SIZE, "free, but not granted yet");
@@ -90,12 +123,13 @@ static void *follow(void *unused)
     if (!await_tick())
         return NULL;
     bool live = terminal_is_ours(STDERR_FILENO) && rl_report_new(&report) == RL_OK;
+    struct holder holder = last_attempt().holder;
     if (progress.first.forgotten) { /* a grace period belongs into logs, too (R11) */
         if (!live)
             say("waiting for %s, %s", progress.name, holder_words(&progress.first, words, sizeof words));
         say(GRACE_ADVICE);
-    } else if (!live && progress.first.servers && isatty(STDERR_FILENO)) {
-        describe_holder(&progress.first, words);
+    } else if (!live && holder.servers && isatty(STDERR_FILENO)) {
+        describe_holder(&holder, words);
         say("waiting for %s, %s", progress.name, words);
     }
     for (; live; live = await_tick()) {
@@ -118,7 +152,7 @@ void progress_start(rl_client *client, const char *name, const struct holder *ho
     progress.name = name;
     progress.first = *holder;
     progress.since = now_ms();
-    progress_grace(holder->forgotten ? holder->left_ms : -1);
+    progress_update(RL_OK, holder, holder->forgotten ? holder->left_ms : -1);
     progress.stop = eventfd(0, EFD_CLOEXEC);
     if (progress.stop < 0)
         return;
@@ -130,9 +164,11 @@ void progress_start(rl_client *client, const char *name, const struct holder *ho
         close(progress.stop);
 }
 
-void progress_grace(int64_t left_ms)
+void progress_update(int status, const struct holder *holder, int64_t grace_ms)
 {
-    atomic_store(&progress.grace_end, now_ms() + left_ms);
+    pthread_mutex_lock(&progress.mutex);
+    progress.last = (struct attempt){status, *holder, now_ms() + grace_ms};
+    pthread_mutex_unlock(&progress.mutex);
 }
 
 void progress_stop(void)

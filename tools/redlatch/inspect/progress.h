@@ -13,8 +13,8 @@
 /* Starts a thread, which uses the client and the name until progress_stop. Without a thread, the wait is silent. */
 void progress_start(rl_client *client, const char *name, const struct holder *holder);
 
-/* Tells what is left of the grace period that refused the last attempt, or -1 if none did. */
-void progress_grace(int64_t left_ms);
+/* Tells what the last attempt came to, whom it has met, and what is left of the grace period that refused it, or -1 if none did. */
+void progress_update(int status, const struct holder *holder, int64_t grace_ms);
 
 /* Removes the line. It may be called without progress_start. */
 void progress_stop(void);

@@ -42,26 +42,63 @@ static void find_obstacle(rl_client *client, const rl_request *request, const rl
     holders_free(&holders);
 }
 
+static size_t count_refusals(const rl_report *report)
+{
+    rl_node_result node = {.size = sizeof node};
+    size_t count = 0;
+
+    for (size_t i = 0; rl_report_node(report, i, &node) == RL_OK; i++)
+        count += node.outcome == RL_NODE_HELD_BY_OTHER;
+    return count;
+}
+
+/* The library's counter would miss this, because a plain SET is refused without the holder's time (D8). A holder that runs the same
+ * command line may have as much left as --at-least. */
+static void warn_of_mixed_ttls(const struct options *options, const rl_request *request, const struct holder *holder)
+{
+    const rl_options *settings = servers_settings();
+    int64_t own_ms = options->at_least_ms > request->ttl_ms ? options->at_least_ms : request->ttl_ms;
+
+    if (!settings->max_ttl_ms && settings->trust != RL_TRUST_ALL && holder->servers &&
+        holder->left_ms > own_ms + settings->lock_delay_ms)
+        say("%s: warning: its holder has a longer ttl; set --max-ttl (max_ttl_ms) on all clients, or a server's restart can give "
+            "it two holders",
+            (const char *)request->name);
+}
+
 /* ---- Waiting ---------------------------------------------------------------------------------------------------------------------- */
 
-/* A nested run watches its wait, because the waiter ahead of it may turn out to wait for the enclosing run. */
 static struct {
+    const struct options *options;
     rl_client *client;
     const rl_request *request;
+    bool met_holder;
     bool was_blocked; /* at the previous event */
-    bool blocked;
-} nested;
+    bool blocked;     /* by an enclosing run */
+} taking;
 
-/* Two events in a row must agree: while this callback runs, the caller cannot take a permit that is reserved for it. */
-static void end_wait_if_blocked(const rl_event *event)
+/* Warns once, as soon as an attempt, an event or an inspection has described a holder. */
+static void meet_holder(const struct holder *holder)
 {
-    bool blocked = event->status == RL_BUSY && enclosing_blocks(nested.client, nested.request, true);
+    if (taking.met_holder || !holder->servers)
+        return;
+    taking.met_holder = true;
+    warn_of_mixed_ttls(taking.options, taking.request, holder);
+    if (taking.options->wait_ms && !taking.blocked && enclosing_leads(holder, taking.request->name))
+        enclosing_warn_of_wait(taking.client, taking.request->name);
+}
 
-    if (blocked && nested.was_blocked) {
-        nested.blocked = true;
-        rl_cancel_set(nested.request->cancel);
+/* A nested run watches its wait, because the waiter ahead of it may turn out to wait for the enclosing run. Two events in a row must
+ * agree: while this callback runs, the caller cannot take a permit that is reserved for it. */
+static void end_wait_if_blocked(const rl_event *event, const struct holder *holder)
+{
+    bool blocked = event->status == RL_BUSY && enclosing_blocks(taking.client, taking.request, holder, true);
+
+    if (blocked && taking.was_blocked) {
+        taking.blocked = true;
+        rl_cancel_set(taking.request->cancel);
     }
-    nested.was_blocked = blocked;
+    taking.was_blocked = blocked;
 }
 
 static void say_deadlock(const char *name, const rl_report *report, const char *outcome)
@@ -90,6 +127,7 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
 {
     static int64_t failing_since = -1; /* in waited_ms; only the waiting thread uses these */
     static bool said;
+    struct holder holder;
 
     (void)lock;
     if (event->kind == RL_EVENT_JEOPARDY || event->kind == RL_EVENT_RECOVERED)
@@ -102,8 +140,10 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
         say_deadlock(name, event->report, "still waiting (see --break-deadlock)");
         return;
     }
-    progress_grace(grace_left_ms(event->report));
-    end_wait_if_blocked(event);
+    holder_read(event->report, &holder);
+    meet_holder(&holder);
+    progress_update(event->status, &holder, grace_left_ms(event->report));
+    end_wait_if_blocked(event, &holder);
     if (event->status >= 0) {
         failing_since = -1;
         said = false;
@@ -115,10 +155,27 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
     }
 }
 
+/* Replaces the report of a refused attempt, and the holder that it has named, with what all servers say. */
+static void inspect(rl_client *client, const rl_request *request, rl_report *report, struct holder *holder)
+{
+    size_t half = rl_report_count(report) / 2, named = holder->servers, refusals = count_refusals(report);
+    int64_t grace_ms = grace_left_ms(report);
+    int rc = rl_inspect(client, request->name, request->name_len, report);
+
+    find_obstacle(client, request, report, holder);
+    if (holder->servers > half)
+        return;
+    if (grace_ms >= 0)
+        *holder = (struct holder){.forgotten = true, .left_ms = grace_ms};
+    else /* A holder may have left since the attempt, whose answers need not have named it. */
+        holder->split = rc >= 0 && refusals && !taking.options->wait_ms && (named || holder->servers ? named : refusals) <= half;
+}
+
 static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_report *report, rl_lock **ret_lock,
                    struct holder *ret_holder)
 {
     int64_t end = now_ms() + wait_ms;
+    bool is_last = wait_ms == taking.options->wait_ms;
     int rc;
 
     do {
@@ -128,20 +185,17 @@ static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_r
         if (wait_ms > 0)
             wait_ms = end > now_ms() + 1 ? end - now_ms() : 0;
     } while (rc == RL_E_AUTH && rotation_happened());
-    if (rc == RL_BUSY && cause_is_permanent(report))
+    if (rc != RL_BUSY)
+        return rc;
+    holder_read(report, ret_holder);
+    /* An inspection waits for silent servers, so a wait begins without one, unless a grace period may hide a permanent fault. */
+    if (!cause_is_permanent(report) && (is_last || grace_left_ms(report) >= 0))
+        inspect(client, request, report, ret_holder);
+    if (cause_is_permanent(report))
         return RL_E_NO_QUORUM;
-    if (rc == RL_BUSY) {
-        int64_t grace_ms = grace_left_ms(report);
-        int ignored = rl_inspect(client, request->name, request->name_len, report);
-        (void)ignored;
-        if (cause_is_permanent(report)) /* a grace period has hidden it from the attempt */
-            return RL_E_NO_QUORUM;
-        find_obstacle(client, request, report, ret_holder);
-        nested.blocked = enclosing_blocks(client, request, false);
-        if (grace_ms >= 0 && ret_holder->servers <= rl_report_count(report) / 2)
-            *ret_holder = (struct holder){.forgotten = true, .left_ms = grace_ms};
-    }
-    return rc;
+    taking.blocked = enclosing_blocks(client, request, ret_holder, false);
+    meet_holder(ret_holder);
+    return RL_BUSY;
 }
 
 static struct refusal refuse(const struct options *options, const char *name, int rc, const struct holder *holder,
@@ -150,7 +204,7 @@ static struct refusal refuse(const struct options *options, const char *name, in
     struct refusal refusal = {.code = EXIT_INTERNAL, .words = "failed"}; /* canceled: nobody will see it */
     char words[160], label[150];
 
-    if (nested.blocked) {
+    if (taking.blocked) {
         say("%s: already held by an enclosing redlatch run, which would wait for itself", name);
         refusal.code = EXIT_USAGE;
     } else if (rc == RL_E_DEADLOCK) {
@@ -160,7 +214,9 @@ static struct refusal refuse(const struct options *options, const char *name, in
         refusal.code = (int)options->exit_busy;
         snprintf(refusal.words, sizeof refusal.words, "busy holder=\"%s\" left_ms=%lld",
                  escape(label, sizeof label, holder->label, strlen(holder->label), "\""), (long long)holder->left_ms);
-        if (refusal.code || holder->forgotten) /* with --exit-busy 0 a job would be skipped in silence */
+        if (holder->split)
+            say("%s: not acquired: the servers' votes were split, and no holder has a majority", name);
+        else if (refusal.code || holder->forgotten) /* with --exit-busy 0 a job would be skipped in silence */
             say("%s: %s", name, holder_words(holder, words, sizeof words));
         if (holder->forgotten)
             say(GRACE_ADVICE);
@@ -168,20 +224,6 @@ static struct refusal refuse(const struct options *options, const char *name, in
         refusal.code = say_failure(name, rc, report);
     }
     return refusal;
-}
-
-/* The library's counter would miss this, because a plain SET is refused without the holder's time (D8). A holder that runs the same
- * command line may have as much left as --at-least. */
-static void warn_of_mixed_ttls(const struct options *options, const rl_request *request, const struct holder *holder)
-{
-    const rl_options *settings = servers_settings();
-    int64_t own_ms = options->at_least_ms > request->ttl_ms ? options->at_least_ms : request->ttl_ms;
-
-    if (!settings->max_ttl_ms && settings->trust != RL_TRUST_ALL && holder->servers &&
-        holder->left_ms > own_ms + settings->lock_delay_ms)
-        say("%s: warning: its holder has a longer ttl; set --max-ttl (max_ttl_ms) on all clients, or a server's restart can give "
-            "it two holders",
-            (const char *)request->name);
 }
 
 bool take_lock(const struct options *options, rl_client *client, rl_request *request, rl_lock **ret_lock,
@@ -194,24 +236,21 @@ bool take_lock(const struct options *options, rl_client *client, rl_request *req
     void *enclosing = enclosing_declare(request);
 
     request->keep_waiting = enclosing && !options->break_deadlock;
-    nested.client = client;
-    nested.request = request;
+    taking.options = options;
+    taking.client = client;
+    taking.request = request;
     if (!rc && enclosing_exists())
         rc = rl_cancel_new(client, &request->cancel);
     request->on_event = on_event;
     request->event_data = (void *)(uintptr_t)name;
-    if (!rc) /* once without waiting, to learn who holds it and whether the servers work at all */
+    if (!rc) /* once without waiting, to learn whether the servers work at all */
         rc = acquire(client, request, 0, report, ret_lock, &holder);
-    if (rc == RL_BUSY)
-        warn_of_mixed_ttls(options, request, &holder);
-    if (rc == RL_BUSY && options->wait_ms && !nested.blocked && enclosing_leads(&holder, name))
-        enclosing_warn_of_wait(client, name);
     bool failing = (rc == RL_E_NO_QUORUM || rc == RL_E_TOO_SLOW) && !cause_is_permanent(report);
     if (failing && options->wait_ms == RL_FOREVER) {
         rc = acquire(client, request, RETRY_ERRORS_MS, report, ret_lock, &holder);
         failing = false;
     }
-    if (options->wait_ms && !nested.blocked && (rc == RL_BUSY || failing)) {
+    if (options->wait_ms && !taking.blocked && (rc == RL_BUSY || failing)) {
         progress_start(client, name, &holder);
         rc = acquire(client, request, options->wait_ms, report, ret_lock, &holder);
         progress_stop();

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+/* test_minority.c - `run` and `lock` on three servers, of which one is silent or disagrees. */
+#include "tool.h"
+
+#define TOKEN "0123456789abcdef0123456789abcdef:web-3:812"
+#define OTHER_TOKEN "fedcba9876543210fedcba9876543210:db:1"
+
+static ts_servers three;
+
+static void start_three(void)
+{
+    ts_servers_start(&three, 3, NULL);
+    ts_equal(run_tool("trust", "--urls", three.urls, "--vouch", "--yes"), 0);
+}
+
+/* The node timeout is longer than the test's patience, so any wait for the silent server fails it. */
+static void wait_beside_a_silent_server(const char *script)
+{
+    static const char token[] = "REDLATCH_TOKEN=" TOKEN;
+
+    start_three();
+    ts_set_px(three.at[0], "rl:job", TOKEN, 7200000);
+    ts_set_px(three.at[1], "rl:job", TOKEN, 7200000);
+    ts_server_pause(three.at[2]);
+    struct tool tool = start_on_terminal("sh", "-c", script, TOOL, "-t1h", "--node-timeout=5m", "--urls", three.urls);
+    await_text(&tool, "its holder has a longer ttl");
+    await_text(&tool, "for job: held by web-3:812");
+    /* The server that wakes the waiter comes last, so that no attempt is split. */
+    bool queue = ts_exists(three.at[1], "{rl:job}:queue");
+    ts_del(three.at[!queue], "rl:job");
+    ts_equal(run_with((const char *[]){"env", token, TOOL, "unlock", "--urls", ts_server_url(three.at[queue]), "job", NULL}), 0);
+    await_text(&tool, "acquired");
+    ts_server_resume(three.at[2]);
+    ts_equal(end_of(&tool), 0);
+}
+
+static void run_does_not_wait_for_a_silent_server(void **state)
+{
+    (void)state;
+    wait_beside_a_silent_server("exec \"$0\" run \"$@\" job echo acquired");
+}
+
+static void a_nested_run_does_not_wait_for_it(void **state)
+{
+    (void)state;
+    wait_beside_a_silent_server("exec \"$0\" run outer \"$0\" run \"$@\" job echo acquired");
+}
+
+static void an_enclosing_run_is_found_without_its_name(void **state)
+{
+    (void)state;
+    ts_equal(run_tool("run", "a:b", TOOL, "run", "-w", "10ms", "--prefix", "rl:a:", "b", "true"), 64);
+    ts_equal(run_tool("run", "old", "env", "-u", "REDLATCH_HOLDERS", TOOL, "run", "old", "true"), 64);
+}
+
+static void lock_does_not_wait_for_it(void **state)
+{
+    (void)state;
+    wait_beside_a_silent_server("exec \"$0\" lock \"$@\" --label acquired job");
+}
+
+static void expect_skip(const char *message)
+{
+    says(message, "run", "--urls", three.urls, "-t", "1h", "-n", "--exit-busy", "0", "job", "echo", "ran");
+    ts_equal(output_end, 0);
+    says(message, "lock", "--urls", three.urls, "-t", "1h", "-n", "--exit-busy", "0", "job");
+}
+
+static void only_a_split_vote_is_reported(void **state)
+{
+    static const char split[] = "redlatch: job: not acquired: the servers' votes were split, and no holder has a majority\n";
+    (void)state;
+
+    start_three();
+    ts_set_px(three.at[0], "rl:job", TOKEN, 600000);
+    ts_set_px(three.at[1], "rl:job", TOKEN, 600000);
+    expect_skip("");
+    ts_set_px(three.at[1], "rl:job", OTHER_TOKEN, 600000);
+    expect_skip(split);
+    ts_equal(run_tool("run", "--urls", three.urls, "-n", "job", "true"), 75);
+    ts_server_kill(three.at[1]);
+    expect_skip(split);
+    ts_set_px(three.at[2], "rl:job", TOKEN, 600000);
+    expect_skip("");
+}
+
+TOOL_MAIN(4, "minority", ts_test(run_does_not_wait_for_a_silent_server), ts_test(a_nested_run_does_not_wait_for_it),
+          ts_test(lock_does_not_wait_for_it), ts_test(an_enclosing_run_is_found_without_its_name),
+          ts_test(only_a_split_vote_is_reported))
