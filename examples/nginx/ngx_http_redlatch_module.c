@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* An nginx module: a location serves one request at a time, across all workers and machines. See nginx.conf and the Makefile. */
+/* An nginx module: a location serves one request at a time, across all workers and machines. See nginx.conf and the Makefile.
+ *
+ * The lock ends with nginx's request, which can be before the backend has finished. If a client leaves during a streamed answer, or
+ * the backend times out, nginx drops the backend's connection even with proxy_ignore_client_abort, and the next request enters.
+ * So a backend must finish its protected work before it begins to answer, or take the lock itself. */
 #include <ngx_config.h>
 #include <ngx_core.h>
 #include <ngx_http.h>
@@ -11,10 +15,14 @@
 
 enum { TTL_MS = 10000, WAIT_MS = 30000, MAX_HOLD_MS = 60000 };
 
+struct location {
+    ngx_http_complex_value_t *name;
+};
+
 struct hold { /* This lives in the request's pool, whose cleanup ends it. */
     ngx_http_request_t *request;
-    ngx_str_t *name;
-    ngx_event_t timeout;
+    ngx_str_t name;
+    ngx_event_t keep_worker;
     rl_op *acquiring;
     rl_lock *lock;
 };
@@ -35,8 +43,8 @@ static void end_hold(void *data)
 {
     struct hold *hold = data;
 
-    if (hold->timeout.timer_set)
-        ngx_del_timer(&hold->timeout);
+    if (hold->keep_worker.timer_set)
+        ngx_del_timer(&hold->keep_worker);
     rl_op_cancel(hold->acquiring);
     if (hold->lock && rl_async_release(hold->lock, on_released, NULL) == RL_OK)
         releasing++;
@@ -51,13 +59,17 @@ static void fail(ngx_http_request_t *request, ngx_int_t code, const char *why)
     ngx_http_run_posted_requests(connection);
 }
 
-static void on_timeout(ngx_event_t *event)
+/* After a reload, an old worker exits as soon as it has no timer. */
+static void keep_worker(ngx_event_t *event)
 {
-    struct hold *hold = event->data;
+    ngx_add_timer(event, WAIT_MS);
+}
 
-    rl_op_cancel(hold->acquiring);
-    hold->acquiring = NULL;
-    fail(hold->request, NGX_HTTP_SERVICE_UNAVAILABLE, "timed out waiting for the lock");
+static void resume(ngx_http_request_t *request)
+{
+    request->read_event_handler = ngx_http_block_reading;
+    request->write_event_handler = ngx_http_core_run_phases;
+    ngx_http_core_run_phases(request);
 }
 
 static void on_event(rl_lock *lock, const rl_event *event, void *data)
@@ -80,45 +92,61 @@ static void on_acquired(int status, rl_lock *lock, const rl_report *report, void
 
     hold->acquiring = NULL;
     hold->lock = lock;
-    ngx_del_timer(&hold->timeout);
+    ngx_del_timer(&hold->keep_worker);
     if (status != RL_OK) {
         fail(request, NGX_HTTP_SERVICE_UNAVAILABLE, rl_last_error());
         return;
     }
-    request->read_event_handler = ngx_http_block_reading;
-    request->write_event_handler = ngx_http_core_run_phases;
-    ngx_http_core_run_phases(request);
+    request->phase_handler++;
+    resume(request);
     ngx_http_run_posted_requests(connection);
 }
 
-/* This runs again once the lock is granted, and after an internal redirect, which clears a module's context but not the pool. */
+/* The body comes before the lock, or one stalled upload would hold up everybody. */
+static ngx_int_t read_body(ngx_http_request_t *request)
+{
+    ngx_int_t status = ngx_http_read_client_request_body(request, resume);
+
+    if (status >= NGX_HTTP_SPECIAL_RESPONSE)
+        return status;
+    ngx_http_finalize_request(request, NGX_DONE);
+    return NGX_DONE;
+}
+
+/* This runs again once the body is read, and after an internal redirect, which clears a module's context but not the pool. */
 static ngx_int_t handle(ngx_http_request_t *request)
 {
-    ngx_str_t *name = ngx_http_get_module_loc_conf(request, ngx_http_redlatch_module);
+    struct location *location = ngx_http_get_module_loc_conf(request, ngx_http_redlatch_module);
     ngx_pool_cleanup_t *cleanup;
     rl_request wanted;
+    ngx_str_t name;
 
-    if (!name->data)
+    if (!location->name)
         return NGX_DECLINED;
     if (request != request->main) /* Subrequests run side by side. */
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
+    if (!request->request_body && !request->discard_body)
+        return read_body(request);
+    if (ngx_http_complex_value(request, location->name, &name) != NGX_OK)
+        return NGX_HTTP_INTERNAL_SERVER_ERROR;
     for (cleanup = request->pool->cleanup; cleanup; cleanup = cleanup->next) {
         struct hold *earlier = cleanup->data;
-        if (cleanup->handler == end_hold && ngx_strcmp(earlier->name->data, name->data) == 0)
+        if (cleanup->handler == end_hold && ngx_memn2cmp(earlier->name.data, name.data, earlier->name.len, name.len) == 0)
             return earlier->lock ? NGX_DECLINED : NGX_HTTP_SERVICE_UNAVAILABLE;
     }
     cleanup = ngx_pool_cleanup_add(request->pool, sizeof(struct hold));
     if (!cleanup)
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     struct hold *hold = cleanup->data;
-    *hold = (struct hold){request, name, {.data = hold, .handler = on_timeout, .log = request->connection->log}, NULL, NULL};
+    *hold = (struct hold){
+        request, name, {.data = request->connection, .handler = keep_worker, .log = request->connection->log}, NULL, NULL};
     cleanup->handler = end_hold;
 
     rl_request_init(&wanted);
-    wanted.name = name->data;
-    wanted.name_len = name->len;
+    wanted.name = name.data;
+    wanted.name_len = name.len;
     wanted.ttl_ms = TTL_MS;
-    wanted.wait_ms = RL_FOREVER;
+    wanted.wait_ms = WAIT_MS;
     wanted.renew = 1;
     wanted.max_hold_ms = MAX_HOLD_MS; /* Otherwise a slow client could keep the lock for ever. */
     wanted.on_event = on_event;
@@ -127,8 +155,7 @@ static ngx_int_t handle(ngx_http_request_t *request)
         ngx_log_error(NGX_LOG_ERR, request->connection->log, 0, "redlatch: %s", rl_last_error());
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     }
-    /* The limit is a timer of nginx, since after a reload an old worker exits as soon as it has none. */
-    ngx_add_timer(&hold->timeout, WAIT_MS);
+    keep_worker(&hold->keep_worker);
     request->read_event_handler = ngx_http_test_reading; /* This ends the request if its client goes away. */
     request->write_event_handler = ngx_http_request_empty_handler;
     return ngx_handle_read_event(request->connection->read, 0) == NGX_OK ? NGX_AGAIN : NGX_ERROR;
@@ -188,11 +215,22 @@ static char *check_urls(ngx_conf_t *config, void *data)
     return NGX_CONF_ERROR;
 }
 
-static char *inherit_name(ngx_conf_t *config, void *parent, void *child)
+static void *new_location(ngx_conf_t *config)
 {
-    if (!((ngx_str_t *)child)->data)
-        *(ngx_str_t *)child = *(ngx_str_t *)parent;
-    return NGX_CONF_OK;
+    return ngx_pcalloc(config->pool, sizeof(struct location));
+}
+
+static char *merge_location(ngx_conf_t *config, void *parent, void *child)
+{
+    ngx_str_t *urls = ngx_http_conf_get_module_main_conf(config, ngx_http_redlatch_module);
+    struct location *location = child;
+
+    if (!location->name)
+        *location = *(struct location *)parent;
+    if (!location->name || urls->data)
+        return NGX_CONF_OK;
+    ngx_log_error(NGX_LOG_EMERG, config->log, 0, "redlatch_urls: missing, but a location takes a lock");
+    return NGX_CONF_ERROR;
 }
 
 static ngx_int_t add_handler(ngx_conf_t *config)
@@ -208,14 +246,15 @@ static ngx_int_t add_handler(ngx_conf_t *config)
 
 static ngx_command_t directives[] = {
     {ngx_string("redlatch_urls"), NGX_HTTP_MAIN_CONF | NGX_CONF_TAKE1, ngx_conf_set_str_slot, NGX_HTTP_MAIN_CONF_OFFSET, 0, NULL},
-    {ngx_string("redlatch"), NGX_HTTP_LOC_CONF | NGX_CONF_TAKE1, ngx_conf_set_str_slot, NGX_HTTP_LOC_CONF_OFFSET, 0, NULL},
+    {ngx_string("redlatch"), NGX_HTTP_LOC_CONF | NGX_CONF_TAKE1, ngx_http_set_complex_value_slot, NGX_HTTP_LOC_CONF_OFFSET, 0,
+     NULL},
     ngx_null_command,
 };
 static ngx_http_module_t hooks = {.postconfiguration = add_handler,
                                   .create_main_conf = new_text,
                                   .init_main_conf = check_urls,
-                                  .create_loc_conf = new_text,
-                                  .merge_loc_conf = inherit_name};
+                                  .create_loc_conf = new_location,
+                                  .merge_loc_conf = merge_location};
 ngx_module_t ngx_http_redlatch_module = {NGX_MODULE_V1,
                                          .ctx = &hooks,
                                          .commands = directives,

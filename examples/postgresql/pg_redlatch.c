@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* A PostgreSQL extension: like pg_advisory_xact_lock, but shared with other databases and programs. See the Makefile.
  *
- *     SET statement_timeout = '2s';
+ *     SET lock_timeout = '2s';
  *     BEGIN;
  *     SELECT redlatch_xact_lock('invoice-42'); -- held until the transaction ends, which cannot commit once the lock is lost
+ *
+ * A deadlock among these locks raises an error. One that involves a lock of PostgreSQL, such as a row lock, is NOT detected: take
+ * these locks first, and set lock_timeout.
  */
 #include "postgres.h"
 
@@ -11,8 +14,11 @@
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
+#include "storage/proc.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
 
 #include "redlatch.h"
 
@@ -24,31 +30,51 @@ void _PG_init(void);
 #define COMMIT_MS 1000 /* A commit begins only with so much of the lease left. */
 
 static char *urls;
-static rl_client *client; /* Each backend makes its own, after the fork. */
-static rl_lock *lock;
+static rl_client *client;   /* Each backend makes its own, after the fork. */
+static char obstacle[1024]; /* what an interrupted wait was waiting for */
+
+static struct hold {
+    rl_lock *lock;
+    SubTransactionId taken_in;
+    struct hold *earlier;
+} * latest;
 
 /* ereport and CHECK_FOR_INTERRUPTS may longjmp, so a callback only looks at the flags. Other events come on the library's thread. */
 static void on_event(rl_lock *unused, const rl_event *event, void *cancel)
 {
-    if (event->kind == RL_EVENT_WAITING && InterruptPending && INTERRUPTS_CAN_BE_PROCESSED())
+    if (event->kind == RL_EVENT_WAITING && InterruptPending && INTERRUPTS_CAN_BE_PROCESSED()) {
+        strlcpy(obstacle, rl_last_error(), sizeof obstacle);
         rl_cancel_set(cancel);
+    }
+}
+
+/* Releases the locks of a subtransaction and of those inside it, which have higher ids. */
+static void release_since(SubTransactionId first)
+{
+    while (latest && latest->taken_in >= first) {
+        int status = rl_release(latest->lock);
+
+        latest = latest->earlier;
+        if (status != RL_OK)
+            ereport(WARNING, errmsg("redlatch: %s", rl_last_error()));
+    }
 }
 
 static void on_transaction(XactEvent event, void *unused)
 {
-    if (!lock)
-        return;
-    if (event == XACT_EVENT_PRE_PREPARE)
+    if (event == XACT_EVENT_PRE_PREPARE && latest)
         ereport(ERROR, errmsg("redlatch: a transaction that holds a lock cannot be prepared"));
-    if (event == XACT_EVENT_PRE_COMMIT && rl_lock_remaining_ms(lock) < COMMIT_MS)
-        ereport(ERROR, errmsg("redlatch: the lock is lost"));
-    if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT) {
-        int status = rl_release(lock);
+    for (struct hold *hold = latest; hold && event == XACT_EVENT_PRE_COMMIT; hold = hold->earlier)
+        if (rl_lock_remaining_ms(hold->lock) < COMMIT_MS)
+            ereport(ERROR, errmsg("redlatch: the lock is lost"));
+    if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT)
+        release_since(TopSubTransactionId);
+}
 
-        lock = NULL;
-        if (status != RL_OK)
-            ereport(WARNING, errmsg("redlatch: %s", rl_last_error()));
-    }
+static void on_subtransaction(SubXactEvent event, SubTransactionId id, SubTransactionId parent, void *unused)
+{
+    if (event == SUBXACT_EVENT_ABORT_SUB)
+        release_since(id);
 }
 
 static void on_backend_exit(int code, Datum unused)
@@ -58,11 +84,11 @@ static void on_backend_exit(int code, Datum unused)
 
 Datum redlatch_xact_lock(PG_FUNCTION_ARGS)
 {
+    TimestampTz deadline = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), LockTimeout);
+    struct hold *hold = MemoryContextAlloc(TopTransactionContext, sizeof *hold);
     rl_request request;
     int status;
 
-    if (lock)
-        ereport(ERROR, errmsg("redlatch: this transaction already holds a lock"));
     if (!client) {
         if (rl_client_new(urls, NULL, &client, NULL) != RL_OK)
             ereport(ERROR, errmsg("redlatch.urls: %s", rl_last_error()));
@@ -72,20 +98,27 @@ Datum redlatch_xact_lock(PG_FUNCTION_ARGS)
     request.name = text_to_cstring(PG_GETARG_TEXT_PP(0));
     request.name_len = strlen(request.name);
     request.ttl_ms = TTL_MS;
-    request.wait_ms = RL_FOREVER;
+    request.owner = RL_OWNER_THREAD; /* A second call for the same name re-enters the lock. */
     request.renew = 1;
     request.on_event = on_event;
     request.event_interval_ms = 20;
     do { /* Some interrupts raise no error, such as that of DROP DATABASE. The wait then begins again, at the end of the queue. */
+        CHECK_FOR_INTERRUPTS();
+        request.wait_ms = LockTimeout ? TimestampDifferenceMilliseconds(GetCurrentTimestamp(), deadline) : RL_FOREVER;
         status = rl_cancel_new(client, &request.cancel);
         request.event_data = request.cancel;
         if (status == RL_OK)
-            status = rl_acquire_with(client, &request, NULL, &lock);
+            status = rl_acquire_with(client, &request, NULL, &hold->lock);
         rl_cancel_free(request.cancel);
-        CHECK_FOR_INTERRUPTS();
+        if (status == RL_CANCELED)
+            ereport(LOG, errmsg("redlatch: a wait was interrupted: %s", obstacle));
     } while (status == RL_CANCELED);
     if (status != RL_OK)
-        ereport(ERROR, errmsg("redlatch: %s", rl_last_error()));
+        ereport(ERROR, errcode(status == RL_E_DEADLOCK ? ERRCODE_T_R_DEADLOCK_DETECTED : ERRCODE_LOCK_NOT_AVAILABLE),
+                errmsg("redlatch: %s%s", status == RL_BUSY ? "lock timeout: " : "", rl_last_error()));
+    hold->taken_in = GetCurrentSubTransactionId();
+    hold->earlier = latest;
+    latest = hold;
     PG_RETURN_VOID();
 }
 
@@ -93,7 +126,9 @@ void _PG_init(void)
 {
     if (!process_shared_preload_libraries_in_progress) /* Until it is defined, any role can read the setting, with its password. */
         ereport(ERROR, errmsg("pg_redlatch must be in shared_preload_libraries"));
-    DefineCustomStringVariable("redlatch.urls", "The lock servers, read at a session's first lock.", NULL, &urls, "", PGC_SUSET,
-                               GUC_SUPERUSER_ONLY, NULL, NULL, NULL);
+    /* New URLs need a restart, since sessions with different servers would not exclude each other. */
+    DefineCustomStringVariable("redlatch.urls", "The lock servers.", NULL, &urls, "", PGC_POSTMASTER, GUC_SUPERUSER_ONLY, NULL,
+                               NULL, NULL);
     RegisterXactCallback(on_transaction, NULL);
+    RegisterSubXactCallback(on_subtransaction, NULL);
 }

@@ -40,17 +40,23 @@ class Increment(http.server.BaseHTTPRequestHandler):
             self.send_response(200)
             self.end_headers()
 
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(body)
+
     def log_message(self, *_):
         pass
 
 
 class Nginx:
-    def __init__(self, stack, project):
+    def __init__(self, stack, project, url=None):
         self.redis, self.backend = stack.enter_context(Redis()), stack.enter_context(Backend())
         threading.Thread(target=self.backend.serve_forever, daemon=True).start()
         stack.callback(self.backend.shutdown)
         self.port, self.log = ports.reserve(), project / "error.log"
-        config = (project / "nginx.conf").read_text().replace("redis://127.0.0.1:6379", self.redis.url)
+        config = (project / "nginx.conf").read_text().replace("redis://127.0.0.1:6379", url or self.redis.url)
         config = config.replace(":8080;", f":{self.port};").replace(":8000;", f":{self.backend.server_port};")
         private = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         (project / "test.conf").write_text(config.replace("http {", "http {" + private))
@@ -106,17 +112,27 @@ class Nginx:
 
 
 def checks(directory):
-    project = build("nginx", directory, edit=("MAX_HOLD_MS = 60000", "MAX_HOLD_MS = 12000"))
+    project = build("nginx", directory, edit=("30000, MAX_HOLD_MS = 60000", "20000, MAX_HOLD_MS = 12000"))
     expect(b"__assert_fail" not in (project / "ngx_http_redlatch_module.so").read_bytes(), "the module has assertions")
     yield "it builds with nginx's flags"
     with contextlib.ExitStack() as stack:
         nginx = Nginx(stack, project)
         redis, backend = nginx.redis, nginx.backend
+        copy = shutil.copytree(project, directory / "outage", ignore=shutil.ignore_patterns("build", "redlatch"))
+        cut_off = Nginx(stack, copy, f"redis://127.0.0.1:{ports.reserve()}")
+        in_outage = cut_off.pool.submit(cut_off.get, "/serial/")  # It waits during the other checks.
 
-        (project / "typo.conf").write_text((project / "test.conf").read_text().replace("redis://", "reids://"))
-        done = run(PROGRAM, "-t", "-p", project, "-c", "typo.conf")
-        expect(done.returncode != 0 and "redlatch_urls: " in done.stderr, f"nginx -t: {done.stderr}")
-        yield "nginx -t finds a mistake in the URLs"
+        for mistake in (("redis://", "reids://"), ("redlatch_urls", "#")):
+            (project / "typo.conf").write_text((project / "test.conf").read_text().replace(*mistake))
+            done = run(PROGRAM, "-t", "-p", project, "-c", "typo.conf")
+            expect(done.returncode != 0 and "redlatch_urls: " in done.stderr, f"nginx -t: {done.stderr}")
+        yield "nginx -t finds wrong and missing URLs"
+
+        with redis.held_by_another("user-12"):
+            user = nginx.pool.submit(nginx.get, "/account/?id=12")
+            redis.await_waiter("user-12")
+            expect_equal(nginx.get("/account/?id=1"), 200, "the answer to another user")
+        yield "a name may contain variables"
 
         statuses, counter = nginx.load("/free", reloads=0)
         expect(counter < statuses.count(200), "the control has lost no update, so the counter shows nothing")
@@ -140,9 +156,15 @@ def checks(directory):
 
         with socket.create_connection(("127.0.0.1", nginx.port), timeout=PATIENCE_S) as slow:
             slow.sendall(b"POST /serial/ HTTP/1.0\r\nContent-Length: 2\r\n\r\n.")
-            eventually(lambda: redis.holds("serial"), "the upload's lock")
-            expect_equal([nginx.get("/serial/"), slow.recv(1)], [200, b""], "the answers to a waiter and a stalled upload")
-        yield "a stalled upload is aborted at the longest hold"
+            expect_equal([nginx.get("/serial/"), nginx.get("/serial/")], [200, 200], "the answers beside a stalled upload")
+            slow.sendall(b"!")
+            expect(slow.makefile("rb").read().endswith(b"\r\n.!"), "the upload has not reached the backend")
+        yield "a stalled upload holds up nobody, and is served once it is complete"
+
+        holder = nginx.stay()
+        expect_equal([nginx.get("/serial/"), holder.result(), user.result()], [200, "aborted", 200], "the answers")
+        backend.leave.set()
+        yield "a request is aborted at the longest hold"
 
         holder, waiter = nginx.stay(), nginx.pool.submit(nginx.get, "/serial/")
         redis.await_waiter("serial")
@@ -154,6 +176,10 @@ def checks(directory):
         expect_equal([holder.result(), waiter.result(), nginx.master.wait(PATIENCE_S)], [200, 200, 0], "the statuses")
         expect(not redis.holds("serial"), "the lock has outlived nginx")
         yield "a holder and a waiter are served through a reload and a shutdown, which leaves no lock"
+
+        expect_equal(in_outage.result(), 503, "the answer in an outage")
+        expect("Connection refused" in cut_off.log.read_text(), f"the log of an outage: {cut_off.log.read_text()}")
+        yield "the log names the cause of an outage"
 
     with contextlib.ExitStack() as stack:
         nginx = Nginx(stack, project)

@@ -65,6 +65,35 @@ def expect_timeout(cluster):
     return float(re.search(r"Time: ([0-9.]+) ms", done.stdout)[1])
 
 
+def like_an_advisory_lock(cluster, redis, pool):
+    other, count = LOCK.replace("job", "other"), f"\\! redis-cli -p {redis.port} EXISTS rl:job rl:other"
+    nested = ["SAVEPOINT a", LOCK, "SAVEPOINT b", other, "RELEASE b", "SAVEPOINT c", "ROLLBACK TO c"]
+    held = cluster.value("BEGIN", LOCK, *nested, count, "ROLLBACK TO a", count, "COMMIT", count)
+    expect_equal(held.split(), ["2", "1", "0"], "the locks before and after the rollback, and after the commit")
+    yield "a transaction takes several locks, one of them twice, and a rollback releases those since its savepoint"
+
+    with redis.held_by_another("job"):
+        done = cluster.psql("\\set VERBOSITY verbose", "SET lock_timeout = 100", "SET statement_timeout = '20s'", LOCK)
+    expect("55P03" in done.stderr, f"lock_timeout: {done.stderr}")
+    yield "lock_timeout ends a wait"
+
+    meet = f"\\! redis-cli -p {redis.port} RPUSH {{}} here; redis-cli -p {redis.port} BLPOP {{}} {PATIENCE_S}"
+    orders = [(LOCK, meet.format("a", "b"), other), (other, meet.format("b", "a"), LOCK)]
+    errors = sorted(pool.map(lambda order: cluster.psql("\\set VERBOSITY verbose", "BEGIN", *order, "COMMIT").stderr, orders))
+    expect(not errors[0] and "40P01" in errors[1], f"a deadlock: {errors}")
+    yield "one of two transactions in a deadlock gets an error"
+
+    expect("without restarting" in cluster.psql("SET redlatch.urls = ''").stderr, "a session has changed the URLs")
+    yield "new URLs need a restart"
+
+    redis.command("CONFIG", "SET", "min-replicas-to-write", 1)
+    log = cluster.home / "data" / cluster.value("SELECT pg_current_logfile()")
+    eventually(lambda: expect_timeout(cluster) and "NOREPLICAS" in log.read_text(), "the cause in the log")
+    eventually(lambda: "NOREPLICAS" in cluster.psql("SET lock_timeout = 100", LOCK).stderr, "the cause in the error")
+    redis.command("CONFIG", "SET", "min-replicas-to-write", 0)
+    yield "both timeouts name the cause of an outage"
+
+
 def checks(directory):
     build("postgresql", directory, "install", f"PG_CONFIG={BIN}/pg_config", f"DESTDIR={directory}/installed")
     yield "it builds with PostgreSQL's flags"
@@ -99,6 +128,8 @@ def checks(directory):
 
         expect("division by zero" in cluster.psql("BEGIN", LOCK, "SELECT 1 / 0").stderr and not redis.holds("job"), "an error")
         yield "an error releases the lock"
+
+        yield from like_an_advisory_lock(cluster, redis, pool)
 
         steal = f"\\! redis-cli -p {redis.port} SET rl:job another PX 12000"
         done = cluster.psql("BEGIN", LOCK, "UPDATE counter SET n = -1", steal, "SELECT pg_sleep(10)", "COMMIT")
