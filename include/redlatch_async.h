@@ -8,6 +8,9 @@
  * up host names on its own thread. Any number of operations may run at once. Each connection is written to once per
  * turn of the loop.
  *
+ * A client of rl_async_open is not tied to one thread. It is enough that the calls on it, and on its locks, operations and elections,
+ * never overlap and are ordered by a strand or a mutex. "The loop's thread" is then whichever thread makes the call.
+ *
  * Each call that returned RL_OK has its callback called exactly once, on the loop's thread, and never from inside a call of the library
  * (except rl_async_process and rl_async_free). A callback may start, cancel and free anything, even the rl_async. After any other result no
  * callback comes. The report lives until the callback returns. A callback must return: no longjmp or exception may leave it.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What the checks of both hosts share: the vendored build of an example, and a Redis server that any user can reach."""
+"""What the checks of all hosts share: the vendored build of an example, and a Redis server that any user can reach."""
 
 import contextlib
 import os
@@ -45,5 +45,5 @@ def build(example, directory, *arguments, edit=("", "")):
     output(sys.executable, "-B", ROOT / "packaging/amalgamate.py", project / "redlatch")
     done = run("make", "-C", project, *arguments)
     expect(done.returncode == 0 and "warning:" not in done.stderr, f"make: {done.stdout[-2000:]}{done.stderr[-4000:]}")
-    os.chmod(directory, 0o755)  # Under root, both hosts run as another user.
+    os.chmod(directory, 0o755)  # Under root, the servers run as another user.
     return project

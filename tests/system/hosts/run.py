@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Builds examples/nginx and examples/postgresql against Debian's packages, and runs each in a private instance of its host.
+"""Builds the examples for Asio, nginx and PostgreSQL against Debian's packages, and runs each in a private instance of its host.
 
-usage: run.py [nginx] [postgresql]      Exit status: 0 all works, 1 a failure, 77 a package is missing.
+usage: run.py [asio] [nginx] [postgresql]      Exit status: 0 all works, 1 a failure, 77 a package is missing.
 """
 
 import concurrent.futures
@@ -10,11 +10,12 @@ import sys
 import tempfile
 from pathlib import Path
 
+import asio
 import nginx
 import postgresql
 from common import Broken
 
-HOSTS = {"nginx": nginx, "postgresql": postgresql}
+HOSTS = {"asio": asio, "nginx": nginx, "postgresql": postgresql}
 
 
 def works(name):
