@@ -81,6 +81,12 @@ lint_module() {
         --line-filter="[{\"name\":\"$1\"}]" "$1" -- "${flags[@]}" "${headers[@]/#/-isystem}"
 }
 
+# Asio 1.22 does not know that clang 14 has coroutines, and that version's analyzer does not model them.
+lint_asio() {
+    clang-tidy --quiet --checks='-clang-analyzer-*' --header-filter=examples/asio "$1" -- -std=c++20 -Iinclude \
+        -DASIO_HAS_CO_AWAIT -DASIO_HAS_STD_COROUTINE
+}
+
 # Each file is checked by itself, headers included, and findings in the files that it includes are dropped.
 lint_c() {
     need clang-tidy
@@ -88,6 +94,8 @@ lint_c() {
     local path files=() status=0
     for path; do
         case $path in
+        examples/asio/*.hpp) ;; # Asio takes long to parse, so the header is checked with its program.
+        examples/asio/*) lint_asio "$path" || status=1 ;;
         examples/nginx/* | examples/postgresql/*) lint_module "$path" || status=1 ;;
         *) files+=("$path") ;;
         esac

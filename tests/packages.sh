@@ -33,6 +33,7 @@ package_there() {
     dpkg-dev) command -v dpkg-buildpackage ;;
     ninja-build) command -v ninja ;;
     prometheus) command -v promtool ;;
+    libasio-dev) [ -e /usr/include/asio.hpp ] ;;
     nginx) command -v nginx || [ -x /usr/sbin/nginx ] ;;
     nginx-dev) [ -e /usr/share/nginx/src/configure ] ;;
     postgresql-server-dev-all) ls /usr/include/postgresql/*/server/postgres.h ;;
