@@ -331,7 +331,7 @@ RL_API void rl_request_init_sized(rl_request *request, size_t size);
  *     IPv6 addresses, and nothing else, in brackets (a link-local one with its zone: [fe80::1%25eth0]); names of letters, digits,
  *     '-', '_' and '.'; %xx escapes in user, password, host and path; port 6379, db 0 by default. The same server
  *     twice is refused: it would have two votes. rediss:// is RL_E_UNSUPPORTED in a build without TLS. valkey://, valkeys:// and
- *     redis+unix:// mean the same as redis://, rediss:// and unix://, in any letter case.
+ *     redis+unix:// mean the same as redis://, rediss:// and unix://, in any letter case. So does tcp:// for redis://, since 0.7.
  *     Since 0.3 a node may also be a primary behind Sentinel, or a cluster, with up to 16 hosts; rediss+ instead of redis+ means TLS:
  *         redis+sentinel://[[user]:password@]hosts/service[/db]
  *             [?sentinel_username=u&sentinel_password=p&sentinel_tls=false]
