@@ -34,7 +34,8 @@ function(redlatch_install target export_name description requires)
 endfunction()
 
 if(NOT TARGET hiredis::hiredis)
-  set(directory "${redlatch_hiredis_LIBDIR}")
+  list(GET redlatch_hiredis_LINK_LIBRARIES 0 location)
+  get_filename_component(directory "${location}" DIRECTORY)
 elseif(NOT imported) # The parent builds it, and installs it beside us.
   set(directory "${CMAKE_INSTALL_FULL_LIBDIR}")
 else()

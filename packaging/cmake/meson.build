@@ -21,7 +21,8 @@ own_libdir = get_option('prefix') / get_option('libdir')
 link_directories = []
 foreach needed : want_shared ? [] : [hiredis_dep, tls_dep, event_dep]
   if needed.found()
-    directory = needed.get_variable(pkgconfig: 'libdir', default_value: own_libdir)
+    pc_directory = needed.get_variable(pkgconfig: 'pcfiledir', default_value: own_libdir / 'pkgconfig')
+    directory = needed.get_variable(pkgconfig: 'libdir', default_value: fs.parent(pc_directory))
     link_directories += directory == own_libdir ? '${_redlatch_libdir}' : directory
   endif
 endforeach
