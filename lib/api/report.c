@@ -36,7 +36,7 @@ const char *rl_strhint(int hint)
         [RL_HINT_ANNOUNCED_ADDRESS] =
             "this is an announced address: if the server is up, make it announce one that this client can "
             "reach, or translate it with address_map",
-        [RL_HINT_TIMEOUT] = "the server is down, blocked or too far: node_timeout_ms must cover 3 round trips, 5 with Sentinel or "
+        [RL_HINT_TIMEOUT] = "if the server is up, raise node_timeout_ms: it must cover 3 round trips, 5 with Sentinel or "
                             "Cluster, and more with TLS",
         [RL_HINT_PLAIN_PORT] = "if this port has no TLS, write redis instead of rediss, or use the server's tls-port; if it is a "
                                "proxy, check its backend",
@@ -193,9 +193,13 @@ RLI_HOT void rli_report_fill(rl_report *report, const struct rli_url *urls, cons
         report->nodes[i].waiting = results[i].waiting;
         report->nodes[i].hint = results[i].hint;
         report->nodes[i].cause[0] = '\0';
-        if (results[i].step || results[i].sys_errno)
+        bool slow = results[i].hint == RL_HINT_TIMEOUT && strncmp(report->nodes[i].text, RLI_IS_SLOW, strlen(RLI_IS_SLOW)) == 0;
+
+        if (results[i].step || results[i].sys_errno || slow)
             rli_describe_failure(results[i].step, results[i].sys_errno, report->nodes[i].text, strlen(report->nodes[i].text),
                                  report->nodes[i].cause, sizeof report->nodes[i].cause);
+        if (slow) /* A timeout has no text. */
+            report->nodes[i].text[0] = '\0';
         report->nodes[i].server[0] = '\0';
     }
 }
@@ -354,7 +358,10 @@ static void add_node(struct rli_line *line, const rl_report *report, uint32_t i,
         rli_line_add(line, report->nodes[i].server);
     }
     rli_line_add(line, " ");
-    rli_line_add(line, rl_stroutcome(report->nodes[i].outcome));
+    /* A request that waited in vain for a slow handshake was never sent, but its server was reached. */
+    bool reached = report->nodes[i].outcome == RL_NODE_UNREACHABLE && strstr(text, RLI_IS_SLOW);
+
+    rli_line_add(line, rl_stroutcome(reached ? RL_NODE_NO_ANSWER : report->nodes[i].outcome));
     if (*text) {
         rli_line_add(line, ": ");
         rli_line_add(line, text);

@@ -372,6 +372,12 @@ static struct rli_canary begin_canary(const struct rli_node *node)
     return begun;
 }
 
+static void prolong_handshake(struct rli_node *node, rli_instant now)
+{
+    node->step_begun = now;
+    node->expires = node->address_expires = rli_add(now, rli_max(rli_node_timeout(node, now), rli_node_retry_timeout(node)));
+}
+
 /* Sends RLI_SCRIPT_ENROL, for the purpose in trust.enrolling. */
 static void send_enrolment(struct rli_node *node, const struct rli_command *command, rli_instant now)
 {
@@ -383,7 +389,7 @@ static void send_enrolment(struct rli_node *node, const struct rli_command *comm
         rli_node_owed(node, &node->trust.enrolment, now);
     } else {
         node->conn.greeting.enrols = true;
-        node->expires = node->address_expires = rli_add(now, node->env->terms.node_timeout);
+        prolong_handshake(node, now);
     }
 }
 
@@ -431,7 +437,7 @@ static void enrol(struct rli_node *node, const struct rli_canary *old, bool fres
     node->trust.exposed = is_new_to_others(node, old);
     node->trust.bare = false;
     if (node->state == RLI_NODE_GREETING)
-        node->expires = node->address_expires = rli_add(now, node->env->terms.node_timeout);
+        prolong_handshake(node, now);
     node->sink->awaits_poll(node, now);
 }
 
@@ -652,7 +658,7 @@ RLI_COLD void rli_node_vouched(struct rli_node *node, const struct rli_reply *re
 static void await_others(struct rli_node *node, rli_instant now)
 {
     if (!node->trust.bare)
-        node->address_expires = rli_add(now, node->env->terms.node_timeout / 2);
+        node->address_expires = rli_add(now, rli_node_timeout(node, now) / 2);
     node->trust.bare = node->trust.unmarked = true;
 }
 

@@ -14,8 +14,8 @@
  *               request, and ends at the last reply, at the end of the stream, or after the clean-up timeout.
  *   UNROUTED    The node has no server and never leaves this state. It holds a voter's requests until they have a route.
  *
- * RESOLVING, CONNECTING and GREETING share one node timeout, to which timeouts in a row add (FC5). Every state but UNROUTED can
- * lead to OFF.
+ * RESOLVING, CONNECTING and GREETING share one node timeout. Each step gets longer if the server is slow (S11.9) or has timed out
+ * before (FC5). Every state but UNROUTED can lead to OFF.
  *
  * When a connection is lost, only requests that create nothing are sent again. A connection that
  * owes a clean-up is never reset: it is shut down and read to its end (S3). */
@@ -198,12 +198,25 @@ RLI_COLD static void set_address_deadline(struct rli_node *node, rli_instant now
     node->address_expires = another_address_is_left(node) ? rli_min(half, node->expires) : node->expires;
 }
 
+/* A connect callback was promised the node timeout. */
+RLI_COLD static void begin_step(struct rli_node *node, rli_instant now)
+{
+    rli_span timeout = rli_max(rli_node_timeout(node, now), rli_node_retry_timeout(node));
+
+    node->step_begun = now;
+    if (timeout == node->env->terms.node_timeout || (node->env->connector && rli_node_step(node) == RLI_STEP_CONNECT))
+        return;
+    node->expires = rli_add(now, timeout);
+    node->address_expires = another_address_is_left(node) ? rli_add(now, timeout / 2) : node->expires;
+}
+
 static void try_address(struct rli_node *node, rli_instant now)
 {
     rli_node_enter(node, RLI_NODE_CONNECTING);
     node->retry_at = RLI_NEVER;
     node->granted = false;
     set_address_deadline(node, now);
+    begin_step(node, now);
     rli_node_want(node, RLI_WANT_CONNECT);
 }
 
@@ -279,6 +292,8 @@ RLI_COLD void rli_node_connect(struct rli_node *node, rli_instant now)
     } else { /* again at every reconnect: the name may have moved */
         rli_node_enter(node, RLI_NODE_RESOLVING);
         node->granted = false;
+        node->step_begun = now;
+        node->expires = rli_add(now, rli_node_timeout(node, now));
         rli_node_want(node, RLI_WANT_RESOLVE);
     }
 }
@@ -484,8 +499,13 @@ static bool greet(struct rli_node *node)
     return true;
 }
 
-/* A needed node does not pause between attempts, so after a timeout the next gets longer. An overloaded server would otherwise
- * spend all its time on handshakes that their clients have given up (FC5). */
+void rli_node_securing(struct rli_node *node, rli_instant now)
+{
+    rli_node_note_delay(node, node->step_begun, RLI_NEVER, now);
+    node->conn.securing = true;
+    begin_step(node, now);
+}
+
 void rli_node_connected(struct rli_node *node, rli_instant now)
 {
     if (node->state != RLI_NODE_CONNECTING)
@@ -494,10 +514,8 @@ void rli_node_connected(struct rli_node *node, rli_instant now)
     node->granted = false;
     node->conn.securing = false;
     node->conn.heard = node->conn.used = node->conn.greeted = now;
-    if (node->needed && node->failure.sys_errno == ETIMEDOUT && !another_address_is_left(node)) {
-        node->expires = rli_max(node->expires, rli_add(node->begun, node->env->terms.node_timeout + 2 * node->backoff));
-        node->address_expires = node->expires;
-    }
+    rli_node_note_delay(node, node->step_begun, RLI_NEVER, now);
+    begin_step(node, now);
     node->conn.codec = rli_codec_new();
     if (node->conn.codec && greet(node)) {
         if (!node->conn.greeting.count) /* nothing to wait for: the tick ends the handshake */
@@ -519,7 +537,10 @@ void rli_node_resumed(struct rli_node *node, rli_instant now)
         return;
     node->granted = true;
     node->expires = rli_max(node->expires, rli_add(now, node->env->terms.node_timeout));
+    rli_instant before = node->address_expires;
+
     set_address_deadline(node, now);
+    node->address_expires = rli_max(node->address_expires, before);
 }
 
 /* ---- Closing --------------------------------------------------------------------------------- */
@@ -648,6 +669,10 @@ RLI_COLD void rli_node_give_up_silent(struct rli_node *node, rli_instant now)
     remember_peer(node);
     count_useless(node, false, now);
     node->reconnecting = true;
+    if (node->needed) { /* It stays needed, and a holder connects again without waiting for its next try (R4). */
+        node->backoff = rli_max(node->backoff, backoff_first);
+        node->dropped = true;
+    }
     if (rli_node_owes(node)) {
         drain(node, now);
         rli_node_go_deaf(node, now);

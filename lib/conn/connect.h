@@ -28,6 +28,7 @@ enum rli_connection_step rli_node_step(const struct rli_node *node);
 /* ---- Events from the driver ------------------------------------------------------------------ */
 
 void rli_node_resolved(struct rli_node *node, uint32_t count, const char *error, rli_instant now); /* into `addresses` */
+void rli_node_securing(struct rli_node *node, rli_instant now);                                    /* the TLS handshake begins */
 void rli_node_connected(struct rli_node *node, rli_instant now);
 void rli_node_failed(struct rli_node *node, int sys_errno, rli_instant now);
 /* The connect callback has connected to `peer`, which may be empty. False: that is not allowed, and the attempt has failed. */

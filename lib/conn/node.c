@@ -217,6 +217,7 @@ RLI_COLD static void greeted(struct rli_node *node, const struct rli_reply *repl
 {
     struct rli_connection *conn = &node->conn;
 
+    rli_node_note_delay(node, node->step_begun, RLI_NEVER, now);
     if (conn->greeting.enrols) {
         rli_node_enrolled(node, reply, now);
         ready(node, now);
@@ -402,6 +403,8 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
         return;
     struct rli_request *request = rli_queue_pop(&node->owed);
 
+    if (node->latency.peak || now - request->sent > node->env->terms.node_timeout / 4)
+        rli_node_note_delay(node, request->sent, request->deadline, now);
     if (request->on_reply) {
         request->on_reply(node, request, reply, now);
         return;
@@ -518,11 +521,13 @@ void rli_node_sent(struct rli_node *node, size_t size, rli_instant now)
         node->conn.overfull = false;
 }
 
-/* When it has been silent for as long as an answer may take. A connection that rested is not silent. */
+/* When it has been silent for as long as an answer may take. */
 static rli_instant silent_at(const struct rli_node *node)
 {
-    rli_instant asked = node->owed.first ? node->owed.first->sent : RLI_GONE;
-    return rli_add(rli_max(node->conn.heard, asked), node->env->terms.node_timeout);
+    const struct rli_terms *terms = &node->env->terms;
+    rli_instant since = rli_node_silent_since(node);
+
+    return rli_add(since, rli_max(terms->node_timeout, node->needed ? rli_adaptive_timeout(&node->latency, terms, since) / 2 : 0));
 }
 
 RLI_COLD void rli_node_blocked(struct rli_node *node, rli_instant now)
@@ -554,7 +559,7 @@ bool rli_node_is_congested(const struct rli_node *node, rli_instant now)
 
 bool rli_node_is_stalled(const struct rli_node *node, rli_instant now)
 {
-    return node->state != RLI_NODE_READY || rli_until(silent_at(node), now) < node->env->terms.node_timeout / 4 * 3;
+    return node->state != RLI_NODE_READY || rli_until(now, rli_node_silent_since(node)) > node->env->terms.node_timeout / 4;
 }
 
 bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now)
@@ -613,14 +618,33 @@ void rli_node_withdraw(struct rli_node *node, struct rli_request *request)
 
 /* ---- Timeouts -------------------------------------------------------------------------------- */
 
-/* When a connection whose answers do not come is given up: where there is no quorum without it, another one is worth a try (S11.3). */
+/* Another connection is worth a try (S11.3), but costs a slow server several round trips. So if only renewals wait, this one is kept
+ * for as long as their leases allow (S11.11). */
+RLI_COLD static rli_instant replaced_at(const struct rli_node *node)
+{
+    rli_span timeout = node->env->terms.node_timeout;
+    rli_instant since = rli_node_silent_since(node), by_lease = rli_silence_deadline(since, node->pool->stop_at, 2 * timeout);
+    rli_instant at = rli_add(rli_max(node->owed.first->deadline, silent_at(node)), timeout + node->backoff);
+
+    if (!node->conn.greeting.count && !node->conn.useful) /* Its first request stands in for the handshake. */
+        at = rli_max(at, rli_add(since, rli_node_retry_timeout(node)));
+    return by_lease != RLI_NEVER && node->pool->last_request < since ? by_lease : rli_min(at, by_lease);
+}
+
+/* When a connection whose answers do not come is given up. */
 static rli_instant given_up_at(const struct rli_node *node)
 {
-    rli_instant deadline = node->owed.first->deadline;
-
     if (!node->needed && node->role != RLI_ROLE_SOURCE)
-        return rli_add(deadline, given_up_after);
-    return rli_add(rli_max(deadline, silent_at(node)), node->env->terms.node_timeout + node->backoff);
+        return rli_add(node->owed.first->deadline, given_up_after);
+    return replaced_at(node);
+}
+
+/* A long handshake must not outlast a lease whose renewal fails (S11.11). */
+RLI_COLD static rli_instant step_deadline(const struct rli_node *node)
+{
+    rli_instant since = rli_max(node->step_begun, node->conn.heard);
+
+    return rli_min(node->address_expires, rli_silence_deadline(since, node->pool->stop_at, node->env->terms.node_timeout));
 }
 
 /* A poll changes nothing, so it goes out behind AUTH without waiting for that reply. */
@@ -635,9 +659,9 @@ static rli_instant connection_deadline(const struct rli_node *node)
     case RLI_NODE_OFF:
         return RLI_NEVER;
     case RLI_NODE_CONNECTING:
-        return rli_min(node->address_expires, node->retry_at);
+        return rli_min(step_deadline(node), node->retry_at);
     case RLI_NODE_GREETING:
-        return may_poll_ahead(node) ? RLI_GONE : node->address_expires;
+        return may_poll_ahead(node) ? RLI_GONE : step_deadline(node);
     case RLI_NODE_READY:
         return node->conn.overfull ? RLI_GONE : node->owed.first ? given_up_at(node) : RLI_NEVER;
     default:

@@ -6,6 +6,7 @@
 #include "os/port.h"
 #include "proto/answer.h"
 
+#include <errno.h>
 #include <string.h>
 
 void rli_node_want(struct rli_node *node, uint32_t what)
@@ -62,6 +63,41 @@ bool rli_node_is_in_the_making(const struct rli_node *node)
 rli_instant rli_node_next_sweep(const struct rli_node *node, rli_instant now)
 {
     return rli_add(now, rli_min(node->env->terms.node_timeout / 8, 100 * RLI_MS));
+}
+
+/* The time for which an answer may have lain unread is not the server's. */
+RLI_COLD void rli_node_note_delay(struct rli_node *node, rli_instant sent, rli_instant deadline, rli_instant now)
+{
+    struct rli_env *env = node->env;
+    rli_instant arrived = node->pool->idle_since ? rli_min(node->pool->idle_since, now) : now;
+    rli_span delay = rli_until(arrived, sent);
+    bool late = arrived >= deadline || delay > env->terms.node_timeout / 2; /* Then two round trips do not fit. */
+
+    if (late || (node->state >= RLI_NODE_READY && arrived == now)) /* A quick TCP connect says nothing of the server. */
+        rli_latency_sample(&node->latency, &env->terms, delay, late, now);
+    if (node->needed && rli_latency_peak(&node->latency, now) > rli_latency_peak(&env->latency, now))
+        env->latency = node->latency;
+}
+
+rli_span rli_node_timeout(const struct rli_node *node, rli_instant now)
+{
+    return rli_max(rli_env_timeout(node->env, now), rli_adaptive_timeout(&node->latency, &node->env->terms, now));
+}
+
+/* A needed node does not pause between attempts, so an overloaded server would otherwise spend all its time on handshakes that their
+ * clients have given up. A TCP connect gets less, since the kernel repeats a lost SYN ever more rarely. */
+rli_span rli_node_retry_timeout(const struct rli_node *node)
+{
+    rli_span most = (node->state == RLI_NODE_CONNECTING && !node->conn.securing ? 1000 : 4000) * RLI_MS;
+
+    if (!node->needed || node->failure.sys_errno != ETIMEDOUT)
+        return 0;
+    return node->env->terms.node_timeout + rli_min(8 * node->backoff, most);
+}
+
+rli_instant rli_node_silent_since(const struct rli_node *node)
+{
+    return rli_max(node->conn.heard, node->owed.first ? node->owed.first->sent : RLI_GONE);
 }
 
 RLI_COLD void rli_node_note_failure(struct rli_node *node, int outcome, int sys_errno, const char *words)

@@ -59,9 +59,13 @@ enum rli_want { RLI_WANT_RESOLVE = 1, RLI_WANT_CONNECT = 2, RLI_WANT_SHUTDOWN = 
 enum { RLI_MAX_WAITING = 65536 };
 enum { RLI_MAX_CONNECTIONS = 576 }; /* of a client; bounds the poll set */
 
-struct rli_pool {           /* what the nodes of a client share */
-    struct rli_node *dirty; /* those with wishes or bytes for the driver, by rising index */
-    bool met;               /* one of the servers has shown a canary */
+struct rli_pool {             /* what the nodes of a client share */
+    struct rli_node *dirty;   /* those with wishes or bytes for the driver, by rising index */
+    bool met;                 /* one of the servers has shown a canary */
+    rli_instant stop_at;      /* a holder whose renewal fails must stop then (S11.11); 0: none fails */
+    rli_instant last_request; /* when the last one was made that is no renewal */
+    rli_instant last_active;  /* when the client last made a request or looked at its timers */
+    rli_instant idle_since;   /* while it reads what may have arrived at any time since then; else 0 */
     /* Trust AUTO: a node has learnt whether its server has a canary, or has failed to connect. */
     void (*compare)(struct rli_pool *pool, rli_instant now);
 };
@@ -233,6 +237,7 @@ struct rli_node {
     rli_span hush;      /* so long does a connection without HELLO last: the server may only have been busy */
 
     rli_instant begun;           /* when the last attempt to connect began */
+    rli_instant step_begun;      /* when its present step did */
     rli_instant eager_at;        /* until when its share of attempts is used up, at least */
     rli_instant expires;         /* of resolving, connecting and greeting together; of draining */
     rli_instant address_expires; /* of connecting and greeting at this address */
@@ -244,7 +249,8 @@ struct rli_node {
     bool reconnecting;         /* its last connection was in use when it ended */
     bool dropped;              /* the peer closed the last connection, and there is no new one yet (R4) */
     bool granted;              /* time in which nobody drove was granted to this step of connecting already */
-    bool needed;               /* without this node, which is out of reach, there is no quorum: set by its voter */
+    bool needed;               /* without this node, which is slow or out of reach, there is no quorum: set by its voter */
+    struct rli_latency latency;
 
     struct rli_address addresses[RLI_MAX_ADDRESSES];
     struct rli_address worked; /* the one that did last */
@@ -320,6 +326,13 @@ void rli_node_owed(struct rli_node *node, struct rli_request *request, rli_insta
 bool rli_node_owes(const struct rli_node *node);
 bool rli_node_is_in_the_making(const struct rli_node *node); /* resolving, connecting or in the handshake */
 rli_instant rli_node_next_sweep(const struct rli_node *node, rli_instant now);
+/* What was asked at `sent`, and was due at `deadline`, has been answered at `now` (S11.9). */
+void rli_node_note_delay(struct rli_node *node, rli_instant sent, rli_instant deadline, rli_instant now);
+rli_span rli_node_timeout(const struct rli_node *node, rli_instant now); /* the adaptive timeout for a step of connecting */
+/* After a timeout, a needed node's next handshake gets this long; otherwise the result is 0 (FC5). */
+rli_span rli_node_retry_timeout(const struct rli_node *node);
+/* Since when a connected node has said nothing that it owes. A connection that rested is not silent. */
+rli_instant rli_node_silent_since(const struct rli_node *node);
 void rli_node_note_failure(struct rli_node *node, int outcome, int sys_errno, const char *words);
 
 void rli_node_introduce(struct rli_node *node, rli_instant now); /* CLIENT SETINFO, on a new connection */

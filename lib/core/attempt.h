@@ -6,6 +6,7 @@
 #ifndef RLI_ATTEMPT_H
 #define RLI_ATTEMPT_H
 
+#include "core/adaptive_timeout.h"
 #include "core/fencing.h"
 
 enum rli_attempt_limit { RLI_LIMIT_NODE_TIMEOUT, RLI_LIMIT_DEADLINE, RLI_LIMIT_VALIDITY };
@@ -17,9 +18,13 @@ struct rli_attempt {
     rli_instant deadline; /* of the whole acquisition */
     rli_instant *e;       /* for each server, until when it surely keeps our key; RLI_GONE before its grant */
     struct rli_fencing fencing;
+    rli_span adaptive_timeout; /* for each round trip, if the servers are slow and the caller waits; else 0 */
+    rli_span budget;           /* for all those round trips together (S11.10) */
 
     /* The attempt sets these. */
     struct rli_ballot ballot;
+    rli_instant started;
+    uint32_t round_trips;
     rli_instant timeout;          /* when to call rli_attempt_time_out */
     enum rli_attempt_limit limit; /* which limit that is */
 };

@@ -136,9 +136,9 @@ rli_instant rli_renewal_due(rli_instant now, rli_instant valid_until, uint64_t r
     return due + (rli_span)(random % (uint64_t)points) * grid;
 }
 
-rli_instant rli_renewal_deadline(const struct rli_terms *terms, rli_instant now, rli_instant valid_until)
+rli_instant rli_renewal_deadline(rli_span timeout, rli_instant now, rli_instant valid_until)
 {
-    return rli_add(now, rli_min(terms->node_timeout, rli_until(valid_until, now) / 3));
+    return rli_add(now, rli_min(timeout, rli_until(valid_until, now) / 3));
 }
 
 bool rli_renewal_fits(const struct rli_terms *terms, rli_span ttl)

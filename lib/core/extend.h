@@ -33,8 +33,8 @@ RLI_COLD void rli_extend_step(struct rli_extend *machine, rli_instant now, const
  * against that range, so that of many locks some are due together. Never after valid_until. */
 rli_instant rli_renewal_due(rli_instant now, rli_instant valid_until, uint64_t random);
 
-/* Until when a try that begins now may go on: min(node timeout, a third of what remains). */
-rli_instant rli_renewal_deadline(const struct rli_terms *terms, rli_instant now, rli_instant valid_until);
+/* Until when a try that begins now may go on: min(timeout, a third of what remains). */
+rli_instant rli_renewal_deadline(rli_span timeout, rli_instant now, rli_instant valid_until);
 
 /* Do three tries fit into a lease of that length? */
 bool rli_renewal_fits(const struct rli_terms *terms, rli_span ttl);

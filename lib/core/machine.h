@@ -116,18 +116,19 @@ struct rli_input {
     enum rli_event event;
     uint32_t node;
     const struct rli_answer *answer;
-    uint32_t unsent;       /* nodes whose request of the current ballot still waits for a connection: nothing was sent */
-    uint32_t resent;       /* nodes whose request is being sent a second time, after their connection broke */
-    uint32_t queueable;    /* nodes that may keep a queue for us now */
-    uint32_t mute;         /* ... but could not wake us */
-    uint32_t congested;    /* nodes whose connection has no room for another request of an acquisition ... */
-    uint32_t unusable;     /* ... or would refuse it at once; both are 0 if no connection is near its limit */
-    uint32_t late_answers; /* how many this client has had from nodes that it needs */
-    bool backlog;          /* other acquisitions wait for room on these connections */
-    bool behind;           /* others of this client wait for the lock, too, and stand before us */
-    bool busy_ahead;       /* ... the first of whom has found it busy */
-    bool alone;            /* RLI_CALLED: the line is no more */
-    uint16_t permit;       /* RLI_GO: the permit that is reserved for us */
+    uint32_t unsent;           /* nodes whose request of the current ballot still waits for a connection: nothing was sent */
+    uint32_t resent;           /* nodes whose request is being sent a second time, after their connection broke */
+    uint32_t queueable;        /* nodes that may keep a queue for us now */
+    uint32_t mute;             /* ... but could not wake us */
+    uint32_t congested;        /* nodes whose connection has no room for another request of an acquisition ... */
+    uint32_t unusable;         /* ... or would refuse it at once; both are 0 if no connection is near its limit */
+    uint32_t late_answers;     /* how many this client has had from nodes that it needs */
+    rli_span adaptive_timeout; /* 0 unless a needed server is slow (S11.9) */
+    bool backlog;              /* other acquisitions wait for room on these connections */
+    bool behind;               /* others of this client wait for the lock, too, and stand before us */
+    bool busy_ahead;           /* ... the first of whom has found it busy */
+    bool alone;                /* RLI_CALLED: the line is no more */
+    uint16_t permit;           /* RLI_GO: the permit that is reserved for us */
     enum rli_word word;
 };
 
@@ -156,6 +157,7 @@ struct rli_actions {
     bool renews;        /* RLI_PLACE of several names: keep what is reserved for us already */
     bool unqueued;      /* the lock was released without a word to its queue: this is only to be noted */
     uint32_t stale;     /* nodes whose key was found to be no holder's: this is only to be noted, too */
+    uint32_t needed;    /* nodes without which the lock cannot be won, although a quorum answers (S11.9) */
     uint32_t fence;     /* put `fence_kind` to these nodes */
     enum rli_kind fence_kind;
     int64_t record;  /* RLI_DESIGNATE: what to write; 0 = only read */

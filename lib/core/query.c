@@ -36,7 +36,7 @@ RLI_COLD void rli_query_step(struct rli_query *m, rli_instant now, const struct 
 {
     *out = (struct rli_actions){0};
     if (in->event == RLI_START) {
-        m->wake = rli_add(now, m->terms->node_timeout);
+        m->wake = rli_add(now, rli_max(m->terms->node_timeout, m->timeout));
         rli_ballot_open(&m->ballot, m->nodes);
         out->send = m->nodes;
         out->kind = m->kind;

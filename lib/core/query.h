@@ -21,6 +21,7 @@ struct rli_query {
     /* Optional: reads the payload of a YES, or a holder, into `result`. Returns false if it is malformed, which makes the vote an error. */
     bool (*read)(const struct rli_query *query, uint32_t node, const struct rli_answer *answer);
     void *result;
+    rli_span timeout; /* Optional: more than the node timeout, for a query on which no call blocks. */
 
     /* The machine's own. */
     rli_instant wake;

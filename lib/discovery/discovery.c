@@ -20,7 +20,7 @@ static const rli_span poll_refresh = RLI_POLL_VALIDITY / 4 * 3, retry_pause = 10
 struct rli_held_reply {
     struct rli_held_reply *next;
     struct rli_request *request;
-    rli_instant arrived;
+    rli_instant arrived, deadline;
     struct rli_answer answer;
     uint32_t value_count;
     int64_t values[]; /* The answer's texts follow these. */
@@ -274,7 +274,11 @@ RLI_COLD static bool hold(struct rli_discovery *d, struct rli_request *request, 
         memcpy(held->values, values, value_count * sizeof *values);
     *d->last_held = held;
     d->last_held = &held->next;
-    d->held_until = rli_min(d->held_until, request->deadline);
+    held->deadline = request->deadline;
+    /* The poll may be as slow as the reply was, and a renewal counts however late it is confirmed. */
+    if (servers_of(d)->env->latency.peak || request->extends)
+        held->deadline = rli_max(held->deadline, rli_add(now, RLI_MAX_ADAPTIVE_TIMEOUT));
+    d->held_until = rli_min(d->held_until, held->deadline);
     request->state = RLI_REQUEST_OWED;
     return true;
 }
@@ -322,8 +326,8 @@ static void release_held(struct rli_discovery *d, struct rli_poll_news news, rli
         struct rli_request *request = held->request;
         enum verdict verdict = judge(d, request, held->arrived);
 
-        if (verdict == UNDECIDED && !news.failed && now < request->deadline) {
-            d->held_until = rli_min(d->held_until, request->deadline);
+        if (verdict == UNDECIDED && !news.failed && now < held->deadline) {
+            d->held_until = rli_min(d->held_until, held->deadline);
             link = &held->next;
             continue;
         }
@@ -662,7 +666,7 @@ static bool write_canaries(struct rli_discovery *d, rli_instant now)
 
         if (rli_node_awaits_poll_since(node) == RLI_NEVER)
             continue;
-        if (awaits_new_mark(node) && now >= rli_add(node->conn.pending.since, node->env->terms.node_timeout))
+        if (awaits_new_mark(node) && now >= rli_add(node->conn.pending.since, rli_env_timeout(node->env, now)))
             rli_servers_read_again(node, now);
         else if (awaits_new_mark(node) ? marks : may_write_canary(d, d->shards[i]))
             rli_node_write_canary(node, now);
@@ -695,8 +699,10 @@ static void update(struct rli_sources *sources, rli_instant now)
 
     if (news.ended) /* the voter is out of reach while it has no majority */
         d->unrouted->backoff = sources->tally.served ? 0 : retry_pause;
-    if (news.majority)
+    if (news.majority) {
+        rli_node_note_delay(d->unrouted, now - rli_sources_latency(sources), RLI_NEVER, now);
         adopt(d, now);
+    }
     forget_stalls(d);
     rli_placeholders_spread(sources, d->shards, d->shard_count, now);
     canary_waits = write_canaries(d, now);

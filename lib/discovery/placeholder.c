@@ -33,7 +33,7 @@ static bool shows_past_use(const struct rli_node *node, rli_instant now)
     if (node->state != RLI_NODE_READY || !node->trust.intent || !canary->length)
         return false;
     return !rli_canary_found_new(canary, 1) ||
-           rli_until(server_now, rli_from_ms(rli_canary_born(canary))) >= node->env->terms.node_timeout;
+           rli_until(server_now, rli_from_ms(rli_canary_born(canary))) >= rli_env_timeout(node->env, now);
 }
 
 /* Is the shard's own connection dealing with its canary, or has it done so lately? */
@@ -62,7 +62,7 @@ RLI_COLD void rli_placeholders_spread(struct rli_sources *sources, struct rli_sh
 static bool has_failed(const struct rli_node *node, rli_instant now)
 {
     return rli_node_out_of_reach(node, now) ||
-           (rli_node_is_in_the_making(node) && now >= rli_add(node->begun, node->env->terms.node_timeout / 2));
+           (rli_node_is_in_the_making(node) && now >= rli_add(node->begun, rli_env_timeout(node->env, now) / 2));
 }
 
 /* A failed shard gets several more tries before the others start a grace period (T10), which takes longer than a try-lock lasts.

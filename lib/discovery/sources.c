@@ -23,9 +23,9 @@ _Static_assert((int)MAX_SOURCES <= (int)RLI_MAX_ANSWERS, "every source can be ta
 
 static const struct rli_sink source_sink;
 
-static rli_span node_timeout(const struct rli_sources *sources)
+static rli_span poll_timeout(const struct rli_sources *sources)
 {
-    return sources->voter->servers->env->terms.node_timeout;
+    return rli_env_timeout(sources->voter->servers->env, sources->started);
 }
 
 /* Returns the N of ?sentinels=N, or 0. */
@@ -385,12 +385,12 @@ static rli_instant ends_at(const struct rli_sources *sources)
     rli_span slowest = 0;
 
     if (2 * sources->tally.voters <= all)
-        return rli_add(sources->started, node_timeout(sources));
+        return rli_add(sources->started, poll_timeout(sources));
     for (const struct rli_source *source = sources->first; source; source = source->next)
         if (source->named_in == sources->poll)
             slowest = rli_max(slowest, source->latency);
-    rli_span patience = rli_max(poll_spacing + 2 * slowest, may_find_surplus(sources) ? node_timeout(sources) / 2 : 0);
-    return rli_add(sources->started, rli_min(patience, node_timeout(sources)));
+    rli_span patience = rli_max(poll_spacing + 2 * slowest, may_find_surplus(sources) ? poll_timeout(sources) / 2 : 0);
+    return rli_add(sources->started, rli_min(patience, poll_timeout(sources)));
 }
 
 rli_instant rli_sources_deadline(const struct rli_sources *sources)
@@ -418,6 +418,16 @@ const struct rli_slot_map *rli_sources_any_answer(const struct rli_sources *sour
         if (source->answered_in == sources->poll)
             return &source->answer;
     return NULL;
+}
+
+rli_span rli_sources_latency(const struct rli_sources *sources)
+{
+    rli_span slowest = 0;
+
+    for (const struct rli_source *source = sources->first; source; source = source->next)
+        if (source->answered_in == sources->poll)
+            slowest = rli_max(slowest, source->latency);
+    return slowest;
 }
 
 bool rli_sources_heard_from(struct rli_sources *sources, const struct rli_primary *primary)
@@ -657,7 +667,7 @@ static void sent(struct rli_request *request, rli_instant now)
     struct rli_map_source origin = {
         .host = node->url->host, .port = node->url->port, .scope = (uint8_t)rli_address_scope(&node->addresses[node->address])};
 
-    request->deadline = rli_add(now, node_timeout(sources));
+    request->deadline = rli_add(now, poll_timeout(sources));
     source->sent_in = sources->poll;
     source->answered_in = 0;
     if (!source->queries)
@@ -750,7 +760,7 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
     enum rli_sentinel_answer state = status == RLI_MAP_OK ? RLI_ANSWER_COMPLETE : RLI_ANSWER_INCOMPLETE;
     struct rli_answer why = bad_answer(status, reply, request->sent);
 
-    source->latency = rli_min(rli_until(now, source->asked), node_timeout(sources));
+    source->latency = rli_min(rli_until(now, source->asked), poll_timeout(sources));
     if (sources->rules->asks_primaries)
         identify(source);
     else if (status == RLI_MAP_OK)

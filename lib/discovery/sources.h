@@ -85,6 +85,9 @@ bool rli_sources_announce(const struct rli_sources *sources, const struct rli_pr
 /* Returns any one answer to the last poll, or NULL. It is good for a guess, and for nothing else. */
 const struct rli_slot_map *rli_sources_any_answer(const struct rli_sources *sources);
 
+/* Returns how long the slowest answer to the last poll has taken. */
+rli_span rli_sources_latency(const struct rli_sources *sources);
+
 /* Has this primary of a cluster answered the last poll itself? */
 bool rli_sources_heard_from(struct rli_sources *sources, const struct rli_primary *primary);
 

@@ -140,7 +140,7 @@ RLI_COLD static uint32_t release_attempt(struct rli_op *op, uint32_t mask, bool 
         rli_queue_vouch(op, round, false);
     round->op = op;
     op->cleaning = round;
-    return rli_op_put_release(engine, round, mask, rli_add(now, engine->env->terms.node_timeout), now);
+    return rli_op_put_release(engine, round, mask, rli_add(now, rli_env_timeout(engine->env, now)), now);
 }
 
 /* Requests under way may still need the last token, so the next attempt then gets a lock of its own (S3.6). */
@@ -237,7 +237,11 @@ RLI_HOT static void acquire_step(struct rli_op *op, rli_instant now, struct rli_
     if (in->event == RLI_VOTE && in->answer->explains)
         prepare_search(op, in);
     in->late_answers = op->engine->env->late_answers;
+    if (rli_latency_peak(&op->engine->env->latency, now))
+        in->adaptive_timeout = rli_env_timeout(op->engine->env, now);
     rli_acquire_step(&op->machine.acquire, now, in, out);
+    if (out->needed)
+        rli_voters_require(op->engine->voters, out->needed, now);
     if (!out->finished || out->status != RL_OK)
         keep_evidence(op, out);
     else if (in->event == RLI_TOLD) /* A release has handed the lock over. */
@@ -407,6 +411,8 @@ struct rli_op *rli_op_new_acquire(struct rli_engine *engine, rl_lock *lock, cons
     m->duplicates.distinct = env->apart;
     m->backoff.seed = rli_env_random(env);
     m->attempt.e = lock->e;
+    if (m->wait && !m->fail_fast)
+        m->attempt.budget = rli_attempt_budget(&env->terms, m->ttl, request->renew == 1);
     fencing->mode = lock->mode;
     fencing->counter = rli_op_numbers(op) + env->terms.nodes;
     fencing->designation.node = env->fence_node;

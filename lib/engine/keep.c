@@ -16,6 +16,28 @@ static rl_lock *lock_of(struct rli_timer *timer)
     return (rl_lock *)(void *)((char *)timer - offsetof(rl_lock, timer));
 }
 
+static struct rli_pool *pool_of(const struct rli_keep *keep)
+{
+    return &keep->rounds->voters->servers->pool;
+}
+
+/* When its holder must stop unless it is renewed. One that is stopping already has until the end of the lease. */
+static rli_instant stop_time(const struct rli_keep *keep, const rl_lock *lock, rli_instant now)
+{
+    rli_instant at = rli_add(rli_lock_valid_until(lock), -rli_max(keep->stop_margin, rli_from_ms(lock->stop_margin)));
+
+    return at > now ? at : rli_lock_valid_until(lock);
+}
+
+static rli_instant try_deadline(const struct rli_keep *keep, const rl_lock *lock, rli_instant now)
+{
+    rli_instant deadline = rli_renewal_deadline(keep->env->terms.node_timeout, now, rli_lock_valid_until(lock));
+
+    if (!keep->env->latency.peak)
+        return deadline;
+    return rli_max(deadline, rli_renewal_deadline(rli_env_timeout(keep->env, now), now, stop_time(keep, lock, now)));
+}
+
 /* ---- Beginning and end -------------------------------------------------------------------------------------------------------- */
 
 void rli_keep_init(struct rli_keep *keep, struct rli_env *env, struct rli_rounds *rounds, uint32_t most)
@@ -53,8 +75,11 @@ RLI_HOT static void arm(struct rli_keep *keep, rl_lock *lock, rli_instant now)
 {
     rli_instant at = rli_lock_valid_until(lock);
 
-    if (lock->renewing && !lock->capped && rli_lock_counts(lock))
-        at = rli_renewal_due(now, at, rli_env_random(keep->env));
+    if (lock->renewing && !lock->capped && rli_lock_counts(lock)) {
+        at = rli_renewal_due(now, lock->failing ? stop_time(keep, lock, now) : at, rli_env_random(keep->env));
+        if (keep->env->latency.peak && !lock->failing) /* A slow server is asked earlier, so that it answers at the usual time. */
+            at -= rli_min(rli_latency_peak(&keep->env->latency, now), rli_until(at, now) / 4 * 3);
+    }
     rli_heap_set(&keep->timers, &lock->timer, at);
 }
 
@@ -75,7 +100,7 @@ void rli_keep_start(struct rli_keep *keep, rl_lock *lock, rli_instant now)
     }
     lock->listening =
         keep->env->on_loop ? lock->front.tell.callback != NULL : limits && limits->callback; /* not before it has the handle */
-    attend(keep, rli_add(now, keep->env->terms.node_timeout));
+    attend(keep, rli_add(now, rli_env_timeout(keep->env, now)));
     arm(keep, lock, now);
 }
 
@@ -151,6 +176,8 @@ static void has_failed(struct rli_keep *keep, rl_lock *lock, bool failing, rli_i
     if (lock->failing == failing)
         return;
     lock->failing = failing;
+    if (!failing)
+        pool_of(keep)->stop_at = 0;
     keep->env->counts.jeopardies += failing;
     (void)rli_note(lock, failing ? RL_LOG_JEOPARDY : RL_LOG_RECOVERED, now);
     RLI_PROBE(jeopardy, rli_lock_key(lock), (int)failing, rli_until(rli_lock_valid_until(lock), now), 0);
@@ -165,6 +192,10 @@ static void fail(struct rli_keep *keep, rl_lock *lock, rli_instant now)
 
 RLI_COLD static void fail_try(struct rli_keep *keep, rl_lock *lock, bool timed_out, rli_instant now)
 {
+    struct rli_pool *pool = pool_of(keep);
+
+    pool->stop_at = rli_min(pool->stop_at > now ? pool->stop_at : RLI_NEVER, stop_time(keep, lock, now));
+    attend(keep, rli_min(rli_lock_valid_until(lock), rli_add(now, RLI_MAX_ADAPTIVE_TIMEOUT))); /* A late answer still counts. */
     rli_renewal_failure_note(&keep->failure, keep->rounds->voters, lock, timed_out, now);
     fail(keep, lock, now);
 }
@@ -191,7 +222,7 @@ static void changed(struct rli_keep *keep, rl_lock *lock, rli_instant now)
     if (!lock->timer.place)
         return;
     if (lock->trying)
-        rli_heap_set(&keep->timers, &lock->timer, rli_renewal_deadline(&keep->env->terms, now, rli_lock_valid_until(lock)));
+        rli_heap_set(&keep->timers, &lock->timer, try_deadline(keep, lock, now));
     else
         arm(keep, lock, now);
 }
@@ -324,13 +355,13 @@ static void end(struct rli_round *round)
     rli_round_free_if_done(round);
 }
 
-/* When the last of its tries is over. Where it waits for a connection it waits no longer: the next try takes its place. */
+/* Until when the round may wait for a connection; then the next try takes its place. touch_within_ms promises the node timeout here. */
 static rli_instant tries_end(const struct rli_keep *keep, const struct rli_round *round, rli_instant now)
 {
     rli_instant last = now;
 
     for (uint32_t i = 0; i < round->count; i++)
-        last = rli_max(last, rli_renewal_deadline(&keep->env->terms, now, rli_lock_valid_until(round->slots[i].lock)));
+        last = rli_max(last, rli_renewal_deadline(keep->env->terms.node_timeout, now, rli_lock_valid_until(round->slots[i].lock)));
     return last;
 }
 
@@ -338,7 +369,7 @@ static void send(struct rli_keep *keep, struct rli_round *round, rli_instant now
 {
     const struct rli_terms *terms = &keep->env->terms;
 
-    attend(keep, rli_add(now, terms->node_timeout));
+    attend(keep, rli_add(now, rli_env_timeout(keep->env, now)));
     rli_round_put(round, rli_all(terms), tries_end(keep, round, now), now);
     for (uint32_t i = 0; i < round->count; i++)
         judge(keep, round, &round->slots[i], now);
@@ -407,7 +438,7 @@ static struct rli_round *renew(struct rli_keep *keep, struct rli_round *batch, r
     lock->trying = true;
     lock->tries++;
     rli_round_add(to, lock, ttl)->tries = lock->tries;
-    rli_heap_set(&keep->timers, &lock->timer, rli_renewal_deadline(&keep->env->terms, now, rli_lock_valid_until(lock)));
+    rli_heap_set(&keep->timers, &lock->timer, try_deadline(keep, lock, now));
     if (!is_alone(lock) && to->count < keep->most)
         return to;
     send(keep, to, now);
@@ -426,13 +457,14 @@ static void send_to(struct rli_keep *keep, struct rli_round *round, uint32_t nod
 {
     rli_instant deadline = rli_add(now, keep->env->terms.node_timeout);
 
-    attend(keep, deadline);
+    attend(keep, rli_add(now, rli_env_timeout(keep->env, now)));
     rli_round_put(round, rli_bit(node), deadline, now);
     rli_round_free_if_done(round);
 }
 
 /* Looks for the keys of kept locks on a node that may have lost them; take_answer() reclaims those that are missing (R4). The number is bounded
- * for each connection, so that the requests fit into its buffer. The others are left to their next renewal, behind the grace period. */
+ * for each connection, so that the requests fit into its buffer. The others are left to their next renewal, behind the grace period.
+ * Locks whose renewal fails are tried again at once. */
 RLI_COLD static void restore(struct rli_keep *keep, uint32_t node, rli_instant now)
 {
     struct rli_round *batches[RLI_LOCK_TYPES] = {0};
@@ -442,6 +474,8 @@ RLI_COLD static void restore(struct rli_keep *keep, uint32_t node, rli_instant n
         rl_lock *lock = lock_of(keep->timers.entries[i].timer);
         const struct rli_node *route = rli_route(&keep->rounds->voters[node], lock);
         struct rli_round **batch = &batches[lock->type], *to = is_alone(lock) ? NULL : *batch;
+        if (lock->failing && !lock->trying) /* This moves only timers that the loop has passed. */
+            rli_heap_set(&keep->timers, &lock->timer, rli_min(keep->timers.entries[i].at, now));
         if (!rli_lock_is_guarded(lock) || !rli_lock_counts(lock) || lock->e[node] <= now || rest_of_lease(lock, node, now) <= 0 ||
             restored[rli_node_index(route)] == MOST_RESTORED || !rli_node_doubts(route, lock->ttl + rli_lock_delay(lock), now))
             continue;
@@ -466,7 +500,7 @@ RLI_COLD static void restore(struct rli_keep *keep, uint32_t node, rli_instant n
 
 bool rli_keep_needs_connections(const struct rli_keep *keep)
 {
-    return keep->timers.count && keep->env->trust;
+    return keep->timers.count && (keep->env->trust || pool_of(keep)->stop_at);
 }
 
 rli_instant rli_keep_reconnect_at(const struct rli_keep *keep)
@@ -647,7 +681,7 @@ RLI_HOT void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint3
 
 bool rli_keep_attends(const struct rli_keep *keep, rli_instant now)
 {
-    return keep->rounds->open_kept && now < keep->attend_until;
+    return (keep->rounds->open_kept || now < pool_of(keep)->stop_at) && now < keep->attend_until;
 }
 
 void rli_keep_free(struct rli_keep *keep)

@@ -25,6 +25,7 @@ struct rli_keep { /* of a client */
     uint32_t most;                    /* locks in a batch */
     uint32_t reconnected;             /* nodes with a new connection, where the keys are still to be looked for */
     rli_instant attend_until;         /* answers about locks that are kept are worth waiting for until then */
+    rli_span stop_margin;             /* of every lock, at least */
     struct rli_renewal_failure failure;
 };
 
@@ -37,6 +38,14 @@ bool rli_keep_ask(struct rli_keep *keep, rl_lock *lock, const rl_request *reques
 /* From now on it is held by its handle. */
 void rli_keep_start(struct rli_keep *keep, rl_lock *lock, rli_instant now);
 void rli_keep_stop(struct rli_keep *keep, rl_lock *lock, rli_instant now); /* no more renewals */
+
+/* The holder must stop this long before its lease ends, so a failing renewal has that much less time (S11.11). */
+static inline void rli_keep_set_stop_margin(rl_lock *lock, rli_span margin)
+{
+    enum { MOST_MS = (1 << 30) - 1 };
+
+    lock->stop_margin = (uint32_t)rli_min(margin / RLI_MS, MOST_MS) & MOST_MS;
+}
 
 /* Looks what e says of it now: published, armed anew, or lost. */
 void rli_keep_look(struct rli_keep *keep, rl_lock *lock, rli_instant now);

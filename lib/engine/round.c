@@ -669,6 +669,8 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
     size_t size = alike ? format_for_all(round, &common.batch) : 0;
 
     rli_voters_find_needed(rounds->voters, now);
+    if (round->kind != RLI_RENEW)
+        rounds->voters->servers->pool.last_request = now;
     for (uint32_t i = 0; i < rounds->env->terms.nodes; i++) {
         if (!(mask & rli_bit(i)))
             continue;
@@ -734,7 +736,7 @@ rli_instant rli_round_top_up(struct rli_rounds *rounds, struct rli_round *renewa
         renewal->reclaims++;
     }
     rli_round_free_if_done(round);
-    return deadline;
+    return rli_add(now, rli_env_timeout(rounds->env, now));
 }
 
 RLI_COLD void rli_round_follow_up(struct rli_rounds *rounds, rl_lock *lock, enum rli_kind kind, uint32_t node, rli_instant now)

@@ -5,6 +5,7 @@
 
 #include "redlatch.h"
 
+#include "core/adaptive_timeout.h"
 #include "core/designation.h"
 #include "core/machine.h"
 #include "core/trust.h"
@@ -18,6 +19,7 @@
 
 struct rli_env {
     struct rli_terms terms;
+    struct rli_latency latency; /* of the slowest server that is needed (S11.9) */
     struct rli_guard *guard;
     struct rli_waker *waker;
     struct rli_tls_context *tls;     /* NULL: no URL is rediss:// */
@@ -47,6 +49,12 @@ struct rli_env {
     struct rli_log *log;       /* NULL: nobody wants records (log.h) */
     struct rli_buffers buffers;
 };
+
+/* The client's adaptive timeout. */
+static inline rli_span rli_env_timeout(const struct rli_env *env, rli_instant now)
+{
+    return rli_adaptive_timeout(&env->latency, &env->terms, now);
+}
 
 /* Each seed of a pause differs from the last; whoever draws from it does the mixing. */
 uint64_t rli_env_random(struct rli_env *env);

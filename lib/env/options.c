@@ -2,6 +2,7 @@
 /* options.c - the defaults and valid ranges of rl_options, rl_request and rl_tls. */
 #include "env/options.h"
 
+#include "core/adaptive_timeout.h"
 #include "core/extend.h"
 #include "proto/command.h"
 #include "proto/sidekey.h"
@@ -15,7 +16,7 @@ static const rl_options default_options = {
     .size = sizeof(rl_options),
     .prefix = "rl:",
     .client_name = "redlatch",
-    .node_timeout_ms = 250,
+    .node_timeout_ms = RLI_DEFAULT_NODE_TIMEOUT_MS,
     .cleanup_timeout_ms = 250,
     .retry_min_ms = 5,
     .retry_max_ms = 200,

@@ -88,7 +88,7 @@ static void connected(struct rli_node *node, struct rli_link *link, rli_instant 
     }
     link->tls = rli_tls_new(node->env->tls, node->index, node->url->host, node->origin);
     if (link->tls)
-        node->conn.securing = true;
+        rli_node_securing(node, now);
     else
         rli_node_failed(node, ENOMEM, now);
 }
@@ -168,7 +168,9 @@ static bool take_lookup(struct rli_node *node, struct rli_link *link, rli_instan
 
     if (!rli_lookup_done(link->lookup, addresses, &count, &error, &at))
         return true;
-    serving = serves(link, at, node->env->terms.node_timeout);
+    serving = serves(link, at, rli_node_timeout(node, now));
+    if (count)
+        rli_node_note_delay(node, link->asked, RLI_NEVER, at);
     if (serving) {
         for (uint32_t i = 0; i < count; i++)
             node->addresses[i] = addresses[i];
@@ -447,6 +449,9 @@ static void look_at(struct rli_pump *pump, struct rli_node *node, rli_instant no
 
 void rli_pump_look(struct rli_pump *pump, bool all, rli_instant now)
 {
+    struct rli_pool *pool = &pump->engine->servers.pool;
+
+    pool->idle_since = pool->last_active;
     for (uint32_t i = 0; i < servers_of(pump)->count; i++) {
         struct rli_node *node = servers_of(pump)->nodes[i];
         if (node->state == RLI_NODE_RESOLVING && !(node->want & RLI_WANT_RESOLVE))
@@ -460,6 +465,7 @@ void rli_pump_look(struct rli_pump *pump, bool all, rli_instant now)
         else if (all && node->state == RLI_NODE_READY && node->owed.first)
             rli_pump_readable(pump, node, now);
     }
+    pool->idle_since = 0;
 }
 
 void rli_pump_close(struct rli_pump *pump)

@@ -91,6 +91,8 @@ struct rli_failure {
     char words[RLI_MAX_WORDS];
 };
 
+#define RLI_IS_SLOW "timed out: the server is slow"
+
 void rli_failure_note(struct rli_failure *failure, int outcome, int sys_errno, const char *words, size_t words_len);
 RLI_COLD struct rli_answer rli_failure_answer(const struct rli_failure *failure); /* its text points into the failure */
 /* Writes the step and the words, or else the text of the errno, as in "connect: Connection refused". Without either it is "". */

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 /* ---- Hints ----------------------------------------------------------------------------------- */
@@ -172,6 +173,25 @@ static void explain_wait(const struct rli_node *node, struct rli_failure *ret)
         set_words(ret, RLI_NO_TLS_ANSWER);
 }
 
+/* The server has accepted our connection, and is overdue. Whether it is slow or hangs shows only once it answers. */
+static void explain_delay(const struct rli_node *node, struct rli_failure *ret)
+{
+    rli_instant now = rli_now();
+    rli_span peak = rli_latency_peak(&node->latency, now);
+    rli_span silence = node->state >= RLI_NODE_GREETING ? rli_until(now, rli_node_silent_since(node)) : 0;
+    bool answers = peak && silence < 2 * peak;
+    int length = snprintf(ret->words, sizeof ret->words,
+                          answers ? RLI_IS_SLOW ", and has lately taken %lld ms to answer"
+                                  : RLI_IS_SLOW " or hangs, and has not answered within %lld ms",
+                          (long long)((answers   ? peak
+                                       : silence ? silence
+                                                 : node->env->terms.node_timeout) /
+                                      RLI_MS));
+
+    ret->words_len = ret->own_len = (size_t)length;
+    ret->hint = RL_HINT_TIMEOUT;
+}
+
 void rli_node_explain(const struct rli_voter *voter, const struct rli_node *node, const struct rli_answer *answer,
                       struct rli_failure *ret)
 {
@@ -182,6 +202,10 @@ void rli_node_explain(const struct rli_voter *voter, const struct rli_node *node
     else if (!ret->step && !answer->text && answer->sys_errno == ETIMEDOUT)
         explain_wait(node, ret);
     ret->hint = (uint8_t)hint_of(ret, voter, node);
+    bool timed_out = ret->sys_errno == ETIMEDOUT && (ret->step == RLI_STEP_LOGIN || ret->step == RLI_STEP_COMMAND);
+
+    if (!ret->words_len && (timed_out || answer->outcome == RL_NODE_LATE))
+        explain_delay(node, ret);
 }
 
 struct rli_failure rli_voter_explain(const struct rli_voter *voter, const struct rli_node *route, struct rli_name key,

@@ -34,23 +34,48 @@ bool rli_voters_keep_together(const struct rli_voter *voters, const char *key, s
     return true;
 }
 
-/* A voter is away if any server on which its locks can lie is. */
+RLI_COLD static void mark_needed(struct rli_servers *servers, uint32_t voters, rli_instant now)
+{
+    struct rli_latency slowest = {0};
+
+    servers->needed = voters;
+    for (uint32_t i = 0; i < servers->count; i++) {
+        struct rli_node *node = servers->nodes[i];
+
+        node->needed = voters & rli_bit(node->voter);
+        if (node->needed && rli_latency_peak(&node->latency, now) > slowest.peak)
+            slowest = node->latency;
+    }
+    servers->env->latency = slowest;
+}
+
+/* A voter is away if any server on which its locks can lie is. The node without a server stands for the voter's polls. */
 void rli_voters_find_needed(struct rli_voter *voters, rli_instant now)
 {
     struct rli_servers *servers = voters->servers;
     const struct rli_terms *terms = &servers->env->terms;
     uint32_t away = 0;
 
-    for (uint32_t i = 0; i < servers->count; i++)
-        if (servers->nodes[i]->keeps_locks && rli_node_out_of_reach(servers->nodes[i], now))
-            away |= rli_bit(servers->nodes[i]->voter);
+    servers->pool.last_active = now;
+    for (uint32_t i = 0; i < servers->count; i++) {
+        const struct rli_node *node = servers->nodes[i];
+
+        if ((node->keeps_locks || node->state == RLI_NODE_UNROUTED) &&
+            (rli_node_out_of_reach(node, now) || rli_latency_peak(&node->latency, now)))
+            away |= rli_bit(node->voter);
+    }
     if (rli_count(away) <= terms->nodes - terms->quorum)
-        away = 0;
-    if (!away && !servers->needed)
-        return;
-    servers->needed = away;
-    for (uint32_t i = 0; i < servers->count; i++)
-        servers->nodes[i]->needed = away & rli_bit(servers->nodes[i]->voter);
+        away &= now < servers->required_until ? servers->required : 0;
+    if (away || servers->needed)
+        mark_needed(servers, away, now);
+}
+
+RLI_COLD void rli_voters_require(struct rli_voter *voters, uint32_t mask, rli_instant now)
+{
+    struct rli_servers *servers = voters->servers;
+
+    servers->required = mask | (now < servers->required_until ? servers->required : 0);
+    servers->required_until = rli_add(now, 2 * RLI_MAX_ADAPTIVE_TIMEOUT);
 }
 
 const char *rli_voter_shard_key(const struct rli_voter *voter, uint32_t shard)

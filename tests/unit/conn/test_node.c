@@ -564,6 +564,7 @@ static void time_is_granted_again_for_the_handshake(void **state)
     begin();
     ask(RLI_EXTEND, "a", 100000 * MS);
     rli_node_resumed(&alone.node, fake.now); /* the next call */
+    alone.node.pool->idle_since = fake.now;
     fake.now += 10000 * MS;
     rli_node_connected(&alone.node, fake.now);
     rli_node_resumed(&alone.node, fake.now);
@@ -593,7 +594,7 @@ static void a_needed_node_is_given_up_soon(void **state)
     ask(RLI_EXTEND, "b", 250 * MS);
     fake.now += 400 * MS;
     receive(":1\r\n");
-    expect_tick_in(500 * MS);
+    expect_tick_in((2 * 400 + 250) * MS); /* S11.9 */
     expect_state(RLI_NODE_OFF);
     end();
 }
@@ -607,7 +608,7 @@ static void a_needed_node_gets_longer_after_each_timeout(void **state)
     for (int timeouts = 0; timeouts < 3; timeouts++) {
         ask(RLI_EXTEND, "a", 10000 * MS);
         rli_node_connected(&alone.node, fake.now);
-        expect_tick_in((250 + 100 * timeouts) * MS);
+        expect_tick_in((250 + 400 * timeouts) * MS);
         expect_log("a!unreachable,ETIMEDOUT");
     }
     ask(RLI_EXTEND, "a", 10000 * MS);
@@ -630,7 +631,7 @@ static void a_resumed_handshake_keeps_its_longer_time(void **state)
     ask(RLI_EXTEND, "a", 10000 * MS);
     rli_node_connected(&alone.node, fake.now);
     rli_node_resumed(&alone.node, fake.now);
-    expect_tick_in(350 * MS);
+    expect_tick_in(650 * MS);
     end();
 }
 

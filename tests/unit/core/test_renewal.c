@@ -111,15 +111,15 @@ static void a_try_ends_in_time(void **state)
     struct rli_terms terms = terms_of(3);
     uint64_t seed = 5;
     (void)state;
-    assert_true(rli_renewal_deadline(&terms, T0, T0 + 30000 * MS) == T0 + 250 * MS);
-    assert_true(rli_renewal_deadline(&terms, T0, T0 + 751 * MS) == T0 + 250 * MS);
-    assert_true(rli_renewal_deadline(&terms, T0, T0 + 750 * MS) == T0 + 250 * MS);
-    assert_true(rli_renewal_deadline(&terms, T0, T0 + 749 * MS) == T0 + 749 * MS / 3);
-    assert_true(rli_renewal_deadline(&terms, T0, T0) == T0);
+    assert_true(rli_renewal_deadline(terms.node_timeout, T0, T0 + 30000 * MS) == T0 + 250 * MS);
+    assert_true(rli_renewal_deadline(terms.node_timeout, T0, T0 + 751 * MS) == T0 + 250 * MS);
+    assert_true(rli_renewal_deadline(terms.node_timeout, T0, T0 + 750 * MS) == T0 + 250 * MS);
+    assert_true(rli_renewal_deadline(terms.node_timeout, T0, T0 + 749 * MS) == T0 + 749 * MS / 3);
+    assert_true(rli_renewal_deadline(terms.node_timeout, T0, T0) == T0);
     for (int i = 0; i < 100000; i++) {
         rli_span left = random_span(&seed);
         terms.node_timeout = random_span(&seed);
-        rli_instant deadline = rli_renewal_deadline(&terms, T0, T0 + left);
+        rli_instant deadline = rli_renewal_deadline(terms.node_timeout, T0, T0 + left);
         assert_true(deadline == T0 + (left / 3 < terms.node_timeout ? left / 3 : terms.node_timeout));
     }
 }
@@ -133,7 +133,7 @@ static rli_instant third_try(const struct rli_terms *terms, rli_instant now, rli
             latest = rli_max(latest, rli_renewal_due(now, valid_until, random));
         if (tries == 3)
             return latest;
-        now = rli_renewal_deadline(terms, latest, valid_until);
+        now = rli_renewal_deadline(terms->node_timeout, latest, valid_until);
     }
 }
 

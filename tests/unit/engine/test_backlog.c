@@ -93,7 +93,7 @@ static void a_waiter_spares_a_server_that_answers_late(void **state)
     (void)state;
     begin_connected(1);
     net.servers[0].mute = true;
-    struct rli_op *op = start_acquire("a", TTL, 20000);
+    struct rli_op *op = start_acquire("a", 2000, 20000); /* This ttl leaves no room for a longer timeout (S11.10). */
 
     while (!is_over(op)) {
         if (node_of(0)->owed.first) {

@@ -2,6 +2,7 @@
 /* lease.c - see lease.h. */
 #include "lease.h"
 
+#include "api/stop_margin.h"
 #include "common/cause.h"
 #include "common/clock.h"
 #include "common/servers.h"
@@ -107,6 +108,7 @@ bool lease_take(const struct run *run, struct lease *ret_lease, struct end_messa
     if (!waiting && (ret_end->code = servers_client(run->options, &waiting)))
         return false;
     servers_describe(run->shared->settings);
+    rli_set_stop_margin(waiting, run->margin_ms + run->options->grace_ms);
     ret_lease->client = waiting;
     sigaction(CANCEL_SIGNAL, &(struct sigaction){.sa_handler = on_cancel, .sa_flags = SA_RESTART}, &inherited);
     allow_cancel(SIG_UNBLOCK);
