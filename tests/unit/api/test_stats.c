@@ -249,7 +249,7 @@ static void servers_are_told_apart(void **state)
     restart(0, true);
     hold_by_other(&net.servers[1], "b", 60000 * MS);
     op = start_acquire("b", 1000, 0);
-    pass(30 * MS);
+    pass(250 * MS); /* The vote is split, and is repeated. */
     assert_int_equal(returns(op, NULL), RL_BUSY);
     op = start_acquire("c", 1000, 0); /* it backs off */
     pass(30 * MS);

@@ -666,7 +666,7 @@ static void only_an_answer_in_time_ends_the_back_off(void **state)
         receive(":1\r\n");
         assert_int_equal(alone.env.late_answers, late);
         ask(RLI_EXTEND, "b", 250 * MS);
-        expect_tick_in((late ? 900 : 500) * MS);
+        expect_tick_in(2 * (250 * MS - !late) + (late ? 650 : 250) * MS); /* Twice its delay comes first (S11.9). */
         expect_state(RLI_NODE_OFF);
         end();
     }
