@@ -33,6 +33,7 @@ void scenario_counts(struct bench *bench); /* in cycle.c */
 void scenario_threads(struct bench *bench);
 void scenario_loop(struct bench *bench);
 void scenario_stopped(struct bench *bench);
+void scenario_slow(struct bench *bench);
 void scenario_contention(struct bench *bench);
 void scenario_fence(struct bench *bench);
 void scenario_several(struct bench *bench);

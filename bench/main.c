@@ -22,7 +22,8 @@ static const struct scenario scenarios[] = {
 #ifdef BENCH_EVENT
     {"loop", scenario_loop, "1 to 4,096 cycles outstanding on one libevent loop"},
 #endif
-    {"stopped", scenario_stopped, "one of the servers stopped, or late"},
+    {"stopped", scenario_stopped, "one of the servers stopped, or late; also under contention"},
+    {"slow", scenario_slow, "what succeeds when replies take 300 to 1,200 ms, against a lock by hand"},
     {"contention", scenario_contention, "2 to 256 threads that want one lock"},
     {"trust", scenario_trust, "what it costs to notice that a server has forgotten locks"},
     {"fence", scenario_fence, "locks with a fencing token"},

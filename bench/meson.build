@@ -27,6 +27,7 @@ bench_sources = bench_fixture + files(
   'relay.c',
   'report.c',
   'several.c',
+  'slow.c',
   'stopped.c',
   'threads.c',
   'topology.c',

@@ -9,6 +9,7 @@
 #include "raw.h"
 #include "relay.h"
 
+#include <pthread.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -204,6 +205,77 @@ static void late_case(struct bench *bench, int count)
     nodes_close(&nodes);
 }
 
+/* ---- Under contention -------------------------------------------------------------------------------------------------------- */
+
+enum { CONTENDERS = 8 };
+
+struct contender {
+    rl_client *client;
+    pthread_t thread;
+    int64_t end;
+    long locks;
+};
+
+static void *contend(void *arg)
+{
+    struct contender *contender = arg;
+    for (contender->locks = 0; now_ns() < contender->end;) {
+        rl_lock *lock = acquire_or_die(contender->client, OUR_NAME, 20000);
+        sleep_ns(MS);
+        contender->locks += rl_release(lock) == RL_OK;
+    }
+    return NULL;
+}
+
+static double contended_rate(struct contender contenders[CONTENDERS], int64_t ms)
+{
+    int64_t start = now_ns();
+    long locks = 0;
+    for (int i = 0; i < CONTENDERS; i++) {
+        contenders[i].end = start + ms * MS;
+        if (pthread_create(&contenders[i].thread, NULL, contend, &contenders[i]))
+            die("no thread");
+    }
+    for (int i = 0; i < CONTENDERS; i++) {
+        pthread_join(contenders[i].thread, NULL);
+        locks += contenders[i].locks;
+    }
+    return (double)locks * 1e9 / (double)(now_ns() - start);
+}
+
+/* With one of three servers gone, two contenders can get one vote each. A killed server refuses connections, so nobody waits for it;
+ * a stopped one should cost no more. The two sets of servers take turns. */
+static void contended_case(struct bench *bench)
+{
+    enum { KILLED, STOPPED, SETS };
+    struct comparison lines = {.scenario = "stopped", .label = "N=3, 8 contenders"};
+    struct contender contenders[SETS][CONTENDERS];
+    struct nodes nodes[SETS];
+    double ratios[MAX_REPETITIONS];
+    for (int set = 0; set < SETS; set++) {
+        nodes_open(&nodes[set], 3, OVER_TCP, NULL);
+        struct attempts first = {client_or_die(nodes[set].urls, NULL), OUR_NAME, 0};
+        settle(&first, nodes[set].own[2]);
+        rl_client_free(first.client);
+        (set == KILLED ? ts_server_kill : ts_server_pause)(nodes[set].own[2]);
+        for (int i = 0; i < CONTENDERS; i++)
+            contenders[set][i].client = client_or_die(nodes[set].urls, NULL);
+    }
+    for (long i = 0; i < bench->effort.repetitions; i++) {
+        double killed = contended_rate(contenders[KILLED], bench->quick ? 500 : 2500);
+        ratios[i] = contended_rate(contenders[STOPPED], bench->quick ? 500 : 2500) / killed;
+    }
+    struct spread ratio = spread_of(ratios, bench->effort.repetitions);
+    report_ratio(&bench->report, &lines, "rate, one stopped / one killed", ratio);
+    report_goal(&bench->report, "P5", AT_LEAST, 0.95, NO_GATE, ratio.median, "one of 3 stopped, contended: rate, by one killed");
+    ts_server_resume(nodes[STOPPED].own[2]);
+    for (int set = 0; set < SETS; set++) {
+        for (int i = 0; i < CONTENDERS; i++)
+            rl_client_free(contenders[set][i].client);
+        nodes_close(&nodes[set]);
+    }
+}
+
 void scenario_stopped(struct bench *bench)
 {
     for (int count = 3; count <= 5; count += 2) {
@@ -212,4 +284,6 @@ void scenario_stopped(struct bench *bench)
         stopped_case(bench, count);
         late_case(bench, count);
     }
+    if (wanted(bench, 3))
+        contended_case(bench);
 }
