@@ -11,6 +11,7 @@ sim_sources = files(
   'sim_client.c',
   'sim_elect.c',
   'sim_keys.c',
+  'sim_liveness.c',
   'sim_overload.c',
   'sim_nested.c',
   'sim_port.c',

@@ -5,6 +5,7 @@
  * Runs COUNT seeds from FIRST on (1 by default), each of them or one in STEP: the last digits of a seed tell what kind of world it makes. Exit 1 at
  * the first that fails; -v SEED prints its transcript. -s: as many as fit. */
 #include "sim_elect.h"
+#include "sim_liveness.h"
 #include "sim_nested.h"
 #include "sim_overload.h"
 #include "sim_topology.h"
@@ -55,7 +56,9 @@ static void trouble_memory(int server)
         return;
     }
     /* By far more than it takes to read a clock, however slow all is. What else servers forget, makes clocks unknown. */
-    if (nature.steps)
+    if (nature.steps && nature.slowest_reply && one_in(2))
+        server_step(server, between(1, nature.slowest_reply / MS) * MS);
+    else if (nature.steps)
         server_step(server, between(10000, 20000) * MS);
     if ((nature.renewing && one_in(8)) || (watched && one_in(4)))
         server_wipe(server);
@@ -105,7 +108,19 @@ static void trouble(void *arg)
         client_pause((int)between(0, nature.clients - 1), between(1, 500) * MS);
         break;
     }
-    world_at(world_now + between(1, nature.renewing && nature.long_leases ? 1600 : 400) * MS, trouble, NULL);
+    world_at(world_now + between(1, nature.renewing && nature.long_leases ? 1600 : 400) * MS * nature.pace, trouble, NULL);
+}
+
+static void vary_latency(void *arg)
+{
+    for (int server = 1; server <= topology_host_count(); server++) {
+        int64_t round_trip = world_now < nature.chaos_ends && !one_in(4) ? between(0, nature.slowest_reply) : 0;
+        int64_t up = round_trip * between(0, 2) / 2;
+
+        net_slow(server, up, round_trip - up, one_in(4) ? round_trip / 3 : 0);
+    }
+    if (world_now < nature.chaos_ends)
+        world_at(world_now + 10000 * MS, vary_latency, arg);
 }
 
 /* Time enough for all that is owed, but not for a long lease to end; in a calm world, nor for a queue. */
@@ -113,12 +128,16 @@ static int64_t quiet_time(void)
 {
     if (nature.electing)
         return offices_quiet_time();
+    if (nature.slowest_reply)
+        return 120000 * MS;
     return (nature.calm ? 6000 : nature.renewing ? 25000 : 40000) * MS;
 }
 
 /* Chaos, then quiet. */
 static void run_users(void)
 {
+    if (nature.slowest_reply)
+        vary_latency(NULL);
     if (nature.newcomers)
         world_at(world_now + between(150, 400) * MS, lose_everything, NULL);
     world_run(nature.users_rest);
@@ -149,7 +168,7 @@ static bool run(uint64_t seed)
     net_begin();
     servers_begin();
     topologies_begin();
-    if (!nature.command_cost)
+    if (!world_is_scripted())
         waits_begin();
     offices_begin();
     owners_begin();
@@ -157,6 +176,8 @@ static bool run(uint64_t seed)
     world_at(world_now + between(1, 300) * MS, trouble, NULL);
     if (nature.command_cost)
         overload_run();
+    else if (nature.script)
+        liveness_run();
     else
         run_users();
     clients_end();

@@ -513,6 +513,14 @@ static int servers_that_keep(const rl_lock *lock, int servers, true_time when)
     return keep;
 }
 
+/* A clock step that is smaller than the round trips may go unnoticed, and then ends the lease that much earlier. */
+static bool is_protected(const struct slot *slot, true_time when)
+{
+    int64_t hidden = servers_hidden_steps(when - nature.longest_lease * MS);
+
+    return !hidden || atomic_load(&slot->lock->valid_until) > client_clock(slot->client, when + hidden);
+}
+
 /* A lock is claimed: does a quorum of servers keep it, and does nobody else claim it? */
 static void check_claim(struct slot *slot)
 {
@@ -527,7 +535,8 @@ static void check_claim(struct slot *slot)
     for (int c = 0; c < nature.clients; c++)
         for (int i = 0; i < SLOTS; i++) {
             struct slot *other = &clients[c].slots[i];
-            if (other != slot && conflict(other, slot) && claims(other, when))
+            if (other != slot && conflict(other, slot) && claims(other, when) &&
+                is_protected(other->granted_at < slot->granted_at ? other : slot, when))
                 violated("clients %d and %d both claim %s%s", slot->client, c, key_at(slot->lock, 0),
                          rli_lock_type(slot->lock)->several_names ? ", or another of its names" : "");
         }
@@ -610,7 +619,7 @@ static void act_later(struct slot *slot, int64_t most)
 
 static int64_t lease(void)
 {
-    if (nature.newcomers) /* so that it outlasts the newcomer's turn */
+    if (nature.newcomers || nature.slowest_reply) /* so that it outlasts the newcomer's turn, or slow replies */
         return between(nature.longest_lease / 2, nature.longest_lease);
     if (nature.renewing) /* drift takes half of the long ones: they are renewed early, and ghosts of them last */
         return nature.long_leases ? between(30000, 40000) : between(nature.safe ? 60 : 40, nature.longest_lease);
@@ -622,6 +631,8 @@ static int64_t patience(const struct slot *slot)
 {
     if (nature.calm) /* readers hold for so long that they overlap */
         return (nature.sharing && slot->lock ? 80 : 10) * MS;
+    if (nature.slowest_reply)
+        return (slot->lock ? 8000 : 2000) * MS;
     if (nature.newcomers && slot->lock)
         return 500 * MS;
     if (nature.replicas && slot->lock)
@@ -802,7 +813,7 @@ static void on_event(rl_lock *lock, const rl_event *event, void *user_data)
         client_stumble(between(1, 300) * MS);
     if (!slot->busy && one_in(holding->lost ? 2 : 8))
         give_up_lock(slot);
-    if (!nature.long_leases && !quiet && one_in(300) && !clients[slot->client].dying)
+    if (!nature.long_leases && !(nature.steps && nature.slowest_reply) && !quiet && one_in(300) && !clients[slot->client].dying)
         free_async(&clients[slot->client]);
 }
 
@@ -981,6 +992,8 @@ static int64_t wait_length(void)
 {
     if (nature.calm)
         return one_in(8) ? between(20, 150) : RL_FOREVER;
+    if (nature.slowest_reply)
+        return one_in(5) ? 0 : between(1, 30000);
     if (nature.storm) /* not so long that the world ends before a queue that nobody stands in any more */
         return one_in(8) ? RL_FOREVER : between(500, nature.renewing ? 2000 : 5000);
     if (one_in(20))
@@ -1202,6 +1215,8 @@ static void draw_options(rl_options *options, int number)
     }
     if (nature.patient)
         options->node_timeout_ms = between(500, 4000);
+    if (nature.slowest_reply && !one_in(4))
+        options->node_timeout_ms = RLI_DEFAULT_NODE_TIMEOUT_MS;
     options->cleanup_timeout_ms = between(0, 250);
     options->quorum = (uint32_t)nature.quorum;
     options->fence_node = (uint32_t)node_of(number, nature.servers / 2 + 1);
@@ -1228,7 +1243,7 @@ static void make_async(struct client *client)
     rl_options_init(options);
     options->fence = (uint32_t)nature.fence;
     options->trust = (uint32_t)nature.trust;
-    if (!nature.command_cost) /* Slow servers meet the defaults. */
+    if (!world_is_scripted())
         draw_options(options, number);
     if (rli_async_new(rl_version(), &loop, client, urls, options, &client->async, NULL) != RL_OK)
         violated("no client could be made");
@@ -1241,7 +1256,7 @@ static void make_async(struct client *client)
 static void free_async(struct client *client)
 {
     note("frees its client");
-    if (!nature.command_cost) /* Only the users of this file count their results. */
+    if (!world_is_scripted()) /* Only the users of this file count their results. */
         check_counts(client, false);
     client->dying = true;
     for (int i = 0; i < SLOTS; i++) {
@@ -1345,7 +1360,7 @@ void clients_begin(void)
         make_async(client);
         for (int i = 0; i < SLOTS; i++) {
             client->slots[i].client = c;
-            if (!nature.command_cost && !nature.nesting && (!nature.electing || (i == 0 && !nature.calm)))
+            if (!world_is_scripted() && !nature.nesting && (!nature.electing || (i == 0 && !nature.calm)))
                 act_later(&client->slots[i], 100 * MS);
         }
         leave();

@@ -468,6 +468,8 @@ static void was_asked_to_set(int conn, const char *token)
     int server = net_conn_server(conn);
     const struct tracked *found = track(token, false);
 
+    if (nature.slowest_reply) /* A renewal can overtake the attempt's own SET, while that waits for a slow poll. */
+        return;
     if (found && nature.trust == RL_TRUST_ALL && found->absent[server] && conn + 1 >= found->absent[server] &&
         __builtin_popcount(found->confirmed) < nature.quorum)
         violated("server %d is topped up with %.8s, which no quorum has confirmed", server, token);
@@ -1118,12 +1120,31 @@ void server_wipe(int server)
     keys_clear(&servers[server].keys);
 }
 
+static struct {
+    true_time at;
+    int64_t length;
+} hidden_steps[256];
+static size_t hidden_step_count;
+
+int64_t servers_hidden_steps(true_time since)
+{
+    int64_t sum = 0;
+
+    for (size_t i = 0; i < hidden_step_count; i++)
+        sum += hidden_steps[i].at >= since ? hidden_steps[i].length : 0;
+    return sum;
+}
+
 void server_step(int server, int64_t length)
 {
     if (!clients_know_clock(server))
         return;
     note("the clock of server %d is put forward by %lld ms", server, (long long)(length / MS));
     servers[server].keys.ahead += length / MS;
+    if (length <= nature.slowest_reply && hidden_step_count < sizeof hidden_steps / sizeof *hidden_steps) {
+        hidden_steps[hidden_step_count].at = world_now;
+        hidden_steps[hidden_step_count++].length = length;
+    }
 }
 
 void server_save(int server)
@@ -1266,6 +1287,7 @@ void server_start(int server)
 
 void servers_begin(void)
 {
+    hidden_step_count = 0;
     begin_lua();
     peer_count = last_data = 0;
     said_count = tracked_count = 0;

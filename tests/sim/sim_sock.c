@@ -28,6 +28,7 @@ struct conn {
     bool connecting;    /* no outcome yet */
     int outcome;        /* errno of the connect */
     bool lost_syn;      /* no outcome ever */
+    bool mute;          /* whatever is sent is lost */
     bool client_shut;   /* the client sends no more */
     bool end;           /* end of stream has reached the client */
     int error;          /* a reset has reached the client */
@@ -42,6 +43,10 @@ static struct conn conns[MAX_CONNS];
 static int conn_count;
 static true_time stalled_until[MAX_HOSTS + 1], trickles_until[MAX_HOSTS + 1], cut_until[MAX_CLIENTS][MAX_HOSTS + 1];
 static struct segment *under_way;
+static struct path {
+    int64_t up, down, connect, distance[MAX_CLIENTS];
+    true_time mute_until;
+} paths[MAX_HOSTS + 1];
 
 static struct conn *of_fd(int fd)
 {
@@ -64,6 +69,7 @@ static void segment_free(struct segment *segment)
 void net_begin(void)
 {
     conn_count = 0;
+    memset(paths, 0, sizeof paths);
     memset(stalled_until, 0, sizeof stalled_until);
     memset(cut_until, 0, sizeof cut_until);
     memset(trickles_until, 0, sizeof trickles_until);
@@ -95,13 +101,14 @@ const char *net_address(int conn)
     return conns[conn].address;
 }
 
-static true_time arrival(const struct conn *conn, true_time last)
+static true_time arrival(const struct conn *conn, true_time last, int64_t delay)
 {
     true_time from = client_current() >= 0 ? client_present() : world_now;
     true_time when = from + between(20 * 1000, world_now < nature.chaos_ends ? nature.delay_most : MS);
 
     if (nature.calm)
         when = from + MS / 2;
+    when += paths[conn->server].distance[conn->client] + (delay ? between(delay / 4 * 3, delay) : 0);
     if (world_now < nature.chaos_ends && conn->server > nature.safe && one_in(60 * nature.mishap_rarity))
         when += between(1, 2000) * MS;
     if (stalled_until[conn->server] > when)
@@ -140,11 +147,12 @@ int rli_sock_open(const struct rli_address *address, rli_span path_timeout, bool
     *conn = (struct conn){.client = client_current(), .server = server, .used = true, .client_open = true, .connecting = true};
     snprintf(conn->address, sizeof conn->address, "10.1.0.%d:%d", conn->client, conn_count);
     conn_count++;
+    conn->mute = world_now < paths[server].mute_until;
     *ret_connecting = true;
     if (world_now < nature.chaos_ends && server > nature.safe && one_in(30 * nature.mishap_rarity))
         conn->lost_syn = true;
     else
-        world_at(arrival(conn, 0), connect_ends, conn);
+        world_at(arrival(conn, 0, paths[server].connect), connect_ends, conn);
     return FIRST_FD + number(conn);
 }
 
@@ -177,7 +185,9 @@ static void arrives(void *arg)
     struct conn *conn = &conns[segment->conn];
 
     conn->coming -= !segment->to_server;
-    if (segment->to_server) {
+    if (conn->mute) {
+        note("connection %d swallows %zu bytes", segment->conn, segment->size);
+    } else if (segment->to_server) {
         if (conn->server_open && segment->size)
             server_receive(segment->conn, segment->bytes, segment->size);
         else if (conn->server_open) /* the client's end of stream */
@@ -211,7 +221,7 @@ static void travel(struct conn *conn, bool to_server, const char *bytes, size_t 
     if (size)
         memcpy(segment->bytes, bytes, size);
     conn->coming += !to_server;
-    *last = arrival(conn, *last);
+    *last = arrival(conn, *last, to_server ? paths[conn->server].up : paths[conn->server].down);
     world_at(*last, arrives, segment);
 }
 
@@ -343,6 +353,28 @@ void net_cut(int client, int server, int64_t length)
 {
     note("nothing passes between client %d and server %d for %lld ms", client, server, (long long)(length / MS));
     cut_until[client][server] = world_now + length;
+}
+
+void net_slow(int server, int64_t up, int64_t down, int64_t connect)
+{
+    note("server %d gets requests after %lld ms, replies take %lld ms, and connects %lld ms", server, (long long)(up / MS),
+         (long long)(down / MS), (long long)(connect / MS));
+    paths[server].up = up;
+    paths[server].down = down;
+    paths[server].connect = connect;
+}
+
+void net_distance(int client, int server, int64_t one_way)
+{
+    paths[server].distance[client] = one_way;
+}
+
+void net_mute(int server, int64_t length)
+{
+    note("server %d is mute for %lld ms", server, (long long)(length / MS));
+    paths[server].mute_until = world_now + length;
+    for (int i = 0; i < conn_count; i++)
+        conns[i].mute |= conns[i].server == server;
 }
 
 void net_trickle(int server, int64_t length)

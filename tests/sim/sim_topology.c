@@ -720,10 +720,15 @@ static void next_fault(void *arg)
         return;
     if (faults >> fault & 1)
         inject(fault, choose_server());
-    world_at(world_now + between(1, 500) * MS, next_fault, arg);
+    world_at(world_now + between(1, 500) * MS * nature.pace, next_fault, arg);
 }
 
 /* ---- Setting up -------------------------------------------------------------------------------- */
+
+int topology_host_count(void)
+{
+    return host_count;
+}
 
 static int add_host(int voter, int shard, bool first)
 {

@@ -9,6 +9,7 @@
 #include "world.h"
 
 void topologies_begin(void); /* after servers_begin; starts the other servers, and the faults */
+int topology_host_count(void);
 int topology_voter(int server);
 void topology_append_url(int voter, char *urls, size_t size);
 

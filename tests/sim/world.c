@@ -246,6 +246,8 @@ static void draw_range(uint64_t seed)
 {
     uint64_t range = seed / 1000000000 % 4;
 
+    if (seed / 1000000000 == 5) /* These have all four kinds. */
+        range = seed / 100 % 4;
     nature.topologies = range & 1;
     nature.sharing = range & 2;
     if (!nature.sharing)
@@ -360,6 +362,50 @@ static void draw_shifts(uint64_t seed)
     nature.trust = nature.long_leases ? RL_TRUST_ALL : RL_TRUST_AUTO;
 }
 
+/* From seed 5000000001 on, replies take seconds. Leases are long enough for that, and the other faults come more slowly. */
+static void draw_slow_replies(uint64_t seed)
+{
+    nature.pace = 1;
+    if (seed / 1000000000 != 5 || nature.calm || nature.electing)
+        return;
+    nature.slowest_reply = between(300, 3000) * MS;
+    nature.pace = 20;
+    nature.hostile = nature.long_leases = nature.replicas = nature.newcomers = nature.patient = nature.dissent = false;
+    nature.safe = 0;
+    nature.longest_lease = 12000;
+    nature.users_rest = nature.chaos_ends = world_now + 80000 * MS;
+    nature.renewing = !one_in(4);
+    if (nature.topologies)
+        return;
+    nature.trust = RL_TRUST_STRICT;
+    nature.forgetful = true;
+    nature.steps = nature.fence == RL_FENCE_NONE && !one_in(3);
+}
+
+static void draw_script(uint64_t seed)
+{
+    if (seed / 1000000000 != 6)
+        return;
+    enum script script = (enum script)(seed % 4 + 1);
+    bool several = script >= SPLIT_VOTES;
+
+    nature = (struct nature){
+        .script = script,
+        .servers = several || one_in(3) ? 3 : 1,
+        .clients = script == SPLIT_VOTES ? (int)between(2, MAX_CLIENTS) : 1,
+        .fence = (int)between(RL_FENCE_NONE, RL_FENCE_NODE),
+        .trust = one_in(4) ? RL_TRUST_ALL : RL_TRUST_AUTO,
+        .long_leases = true,
+        .may_kill = true,
+    };
+    if (script == SPLIT_VOTES && one_in(4))
+        nature.servers = 5;
+    nature.quorum = nature.servers / 2 + 1;
+    if (nature.servers == 1)
+        nature.topology[1] = (enum topology)between(PLAIN, CLUSTER);
+    nature.topologies = nature.topology[1] != PLAIN;
+}
+
 static void note_range(void)
 {
     static const char *const names[] = {"a plain server", "a Sentinel service", "a cluster"};
@@ -400,6 +446,8 @@ void world_begin(uint64_t seed)
     draw_nesting(seed);
     draw_overload(seed);
     draw_shifts(seed);
+    draw_slow_replies(seed);
+    draw_script(seed);
     note("seed %llu: %d servers, a quorum of %d%s%s, %d clients%s, %s leases%s, delays up to %lld us%s%s%s%s%s%s%s%s%s%s%s",
          (unsigned long long)seed, nature.servers, nature.quorum,
          nature.dissent ? ", a fence of nodes that clients disagree on" : fences[nature.fence],

@@ -91,8 +91,18 @@ struct nature {
     int permits;  /* of a semaphore; outside calm worlds some users ask for one more */
 
     int64_t command_cost; /* for how long each command occupies its server; 0 except in the worlds of sim_overload.h */
+
+    int64_t slowest_reply; /* round trips take up to this long for seconds on end; 0 in most worlds */
+    int64_t pace;          /* faults and users are this many times slower than usual */
+    enum script { NO_SCRIPT, SLOW_SERVERS, MUTE_OUTAGE, SPLIT_VOTES, FAR_SERVER } script; /* of sim_liveness.h */
 };
 extern struct nature nature;
+
+/* Does a script take the place of the random users? Its clients have default options. */
+static inline bool world_is_scripted(void)
+{
+    return nature.command_cost || nature.script;
+}
 
 /* Is mutual exclusion promised? Under trust auto it is while a canary survives, which sim_topology.c ensures. */
 bool world_excludes(void);
@@ -123,8 +133,10 @@ void server_flush_scripts(int server);
 void server_evict_counters(int server); /* of fencing tokens */
 void server_spoil_counters(int server); /* they say what no clock does for centuries */
 int64_t servers_time_us(void);
-void server_wipe(int server);                   /* of everything, if it is one that forgets */
-void server_step(int server, int64_t length);   /* its clock is put forward */
+void server_wipe(int server);                 /* of everything, if it is one that forgets */
+void server_step(int server, int64_t length); /* its clock is put forward */
+/* By how much clock steps that were too small to be seen may have shortened a lease that began then. */
+int64_t servers_hidden_steps(true_time since);
 void server_save(int server);                   /* a snapshot, to which a restart may go back */
 void server_follow(int server, int64_t length); /* it is a replica for so long, and takes that snapshot; its connections stay */
 void server_set(int server, const char *key, const char *value, int64_t ms);
@@ -150,8 +162,12 @@ void net_server_died(int server);
 void net_reset_some(void);
 void net_stall(int server, int64_t length);
 void net_cut(int client, int server, int64_t length); /* a stall that only this client sees */
-void net_trickle(int server, int64_t length);         /* bytes come one by one, or nearly */
-bool net_is_whole(int conn);                          /* open on both ends, and all that the server said has been read */
+/* From now on, requests, replies and TCP connects take from three quarters of these times to all of them. */
+void net_slow(int server, int64_t up, int64_t down, int64_t connect);
+void net_distance(int client, int server, int64_t one_way);
+void net_mute(int server, int64_t length);    /* Its connections, and those made in that time, never deliver anything again. */
+void net_trickle(int server, int64_t length); /* bytes come one by one, or nearly */
+bool net_is_whole(int conn);                  /* open on both ends, and all that the server said has been read */
 bool net_readable(int fd);
 bool net_connect_ended(int fd);
 const char *net_address(int conn);

@@ -27,8 +27,8 @@ struct ts_router {
 };
 
 struct order {
-    enum { FORWARD, BLOCK, UNBLOCK } what;
-    int port, host, host_port;
+    enum { FORWARD, BLOCK, UNBLOCK, DELAY } what;
+    int port, host, host_port, delay_ms;
     ts_hosts from, to;
 };
 
@@ -42,6 +42,7 @@ struct route {
 struct end {
     int fd, host;
     bool eof;
+    int64_t due_ms; /* when the bytes may go on; 0: at once */
     size_t sent, len;
     char bytes[BUFFER_BYTES];
 };
@@ -56,13 +57,19 @@ struct network {
     ts_hosts blocked[TS_MAX_HOSTS]; /* by sender */
     struct route routes[MAX_ROUTES];
     struct link *links[MAX_LINKS];
-    int route_count, link_count;
+    int route_count, link_count, delay_ms;
+    bool delays; /* Bytes may be held back, so the loop has to watch the time. */
     struct pollfd fds[1 + MAX_ROUTES + 2 * MAX_LINKS];
 };
 
 static bool reaches(const struct network *network, const struct end *from, const struct end *to)
 {
     return (network->blocked[from->host] >> to->host & 1) == 0;
+}
+
+static bool has_due_bytes(const struct end *end)
+{
+    return end->len > 0 && (end->due_ms == 0 || end->due_ms <= ts_mono_ms());
 }
 
 static void set_no_delay(int fd)
@@ -102,20 +109,21 @@ static void connect_link(struct link *link)
 }
 
 /* Moves bytes from one end to the other. An error counts as the end of the stream, so that it too waits for a blocked link. */
-static void transfer(struct link *link, int side, bool readable)
+static void transfer(struct link *link, int side, bool readable, int delay_ms)
 {
     struct end *from = &link->ends[side], *to = &link->ends[!side];
     if (readable && from->len == 0 && !from->eof) {
         ssize_t n = recv(from->fd, from->bytes, sizeof from->bytes, 0);
         if (n > 0) {
             from->len = (size_t)n;
+            from->due_ms = delay_ms > 0 && side == 1 && to->host < 2 ? ts_mono_ms() + delay_ms : 0;
         } else if (n == 0 || errno != EAGAIN) {
             from->eof = true;
             shutdown(to->fd, SHUT_WR);
             link->done = side == 1 || to->eof;
         }
     }
-    if (from->len > 0) {
+    if (has_due_bytes(from)) {
         ssize_t n = send(to->fd, from->bytes + from->sent, from->len - from->sent, MSG_NOSIGNAL);
         from->sent = n >= 0 ? from->sent + (size_t)n : errno == EAGAIN ? from->sent : from->len;
         if (from->sent == from->len) {
@@ -137,7 +145,7 @@ static void watch_link(const struct network *network, struct link *link, struct 
             events = POLLRDHUP; /* a client that gives up before the link is back has never reached the server */
         } else {
             events |= end->len == 0 && !end->eof && reaches(network, end, other) ? POLLIN : 0;
-            events |= other->len > 0 && reaches(network, other, end) ? POLLOUT : 0;
+            events |= has_due_bytes(other) && reaches(network, other, end) ? POLLOUT : 0;
         }
         fds[side] = (struct pollfd){.fd = events != 0 ? end->fd : -1, .events = (short)events};
     }
@@ -151,7 +159,7 @@ static void serve_link(const struct network *network, struct link *link, const s
     }
     for (int side = 0; side < 2 && !link->done; side++) {
         if (reaches(network, &link->ends[side], &link->ends[!side])) {
-            transfer(link, side, fds[side].revents != 0);
+            transfer(link, side, fds[side].revents != 0, network->delay_ms);
         }
     }
 }
@@ -190,7 +198,10 @@ static void obey(struct network *network, int control)
     }
     int error = 0;
     struct route *route;
-    if (order.what != FORWARD) {
+    if (order.what == DELAY) {
+        network->delay_ms = order.delay_ms;
+        network->delays = true;
+    } else if (order.what != FORWARD) {
         for (int host = 0; host < TS_MAX_HOSTS; host++) {
             ts_hosts to = (order.from >> host & 1) != 0 ? order.to : 0;
             network->blocked[host] = order.what == BLOCK ? network->blocked[host] | to : network->blocked[host] & ~to;
@@ -221,7 +232,7 @@ static void run(int control)
         for (ptrdiff_t i = 0; i < links; i++) {
             watch_link(&network, network.links[i], link_fds + 2 * i);
         }
-        if (poll(network.fds, 1 + (nfds_t)routes + 2 * (nfds_t)links, -1) < 0) {
+        if (poll(network.fds, 1 + (nfds_t)routes + 2 * (nfds_t)links, network.delays ? 10 : -1) < 0) {
             continue;
         }
         for (ptrdiff_t i = 0; i < links; i++) {
@@ -293,6 +304,11 @@ static void give_order(const ts_router *router, struct order order)
 void ts_router_forward(ts_router *router, int port, int host, int host_port)
 {
     give_order(router, (struct order){.what = FORWARD, .port = port, .host = host, .host_port = host_port});
+}
+
+void ts_router_delay_replies(ts_router *router, int ms)
+{
+    give_order(router, (struct order){.what = DELAY, .delay_ms = ms});
 }
 
 void ts_router_block(ts_router *router, ts_hosts from, ts_hosts to)

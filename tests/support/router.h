@@ -25,5 +25,7 @@ void ts_router_stop(ts_router *router); /* NULL is fine */
 void ts_router_forward(ts_router *router, int port, int host, int host_port);
 void ts_router_block(ts_router *router, ts_hosts from, ts_hosts to); /* in this direction only; adds to earlier blocks */
 void ts_router_unblock(ts_router *router, ts_hosts from, ts_hosts to);
+/* What servers send to hosts 0 and 1 is held back for this long, one read at a time, so a reply can take twice as long. */
+void ts_router_delay_replies(ts_router *router, int ms);
 
 #endif

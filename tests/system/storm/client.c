@@ -29,7 +29,13 @@ void draw_turn(struct log *log, struct turn *turn)
     int64_t luck = (int64_t)(r >> 52) % 64;
     turn->plan = luck == 0 ? PLAN_FORGET : luck == 1 ? PLAN_OUTLIVE : luck < 20 ? PLAN_EXTEND : PLAN_RELEASE;
     turn->rest_ms = log->slow ? 100 + (int64_t)(r >> 58) * 4 : 0;
-    if (log->slow) {
+    turn->renew = log->lagging && luck % 4;
+    if (log->lagging) {
+        turn->ttl_ms += STORM_LAGGING_TTL - STORM_LONGEST;
+        turn->wait_ms *= 20;
+        turn->hold_ms = (turn->hold_ms + 10) * 30;
+        turn->rest_ms = 200;
+    } else if (log->slow) {
         turn->ttl_ms *= STORM_SLOWDOWN;
         turn->wait_ms *= STORM_SLOWDOWN;
         turn->hold_ms = (turn->hold_ms + 10) * STORM_SLOWDOWN;
@@ -43,12 +49,15 @@ void request_turn(const struct turn *turn, rl_request *ret)
     ret->name_len = strlen(turn->text);
     ret->ttl_ms = turn->ttl_ms;
     ret->wait_ms = turn->wait_ms;
+    ret->renew = turn->renew;
     ret->shared = turn->mode == STORM_READER;
     ret->permits = turn->mode == STORM_PERMIT ? STORM_PERMITS : 0;
 }
 
 int64_t storm_longest_ttl(const struct log *log)
 {
+    if (log->lagging)
+        return STORM_LAGGING_TTL;
     return log->slow ? STORM_LONGEST * STORM_SLOWDOWN : STORM_LONGEST;
 }
 
@@ -56,7 +65,8 @@ rl_options storm_options(const struct log *log)
 {
     rl_options options;
     rl_options_init(&options);
-    options.node_timeout_ms = log->slow ? (100 * STORM_SLOWDOWN) << atomic_load(&log->doublings) : 100;
+    if (!log->lagging)
+        options.node_timeout_ms = log->slow ? (100 * STORM_SLOWDOWN) << atomic_load(&log->doublings) : 100;
     options.cleanup_timeout_ms = 50;
     options.retry_max_ms = log->slow ? 40 * STORM_SLOWDOWN : 40;
     options.fence = log->steps ? RL_FENCE_NONE : RL_FENCE_QUORUM;

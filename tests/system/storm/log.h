@@ -35,6 +35,7 @@ struct log {
     uint32_t trust;       /* enum rl_trust of all clients */
     bool steps;           /* clocks of servers are put forward: no fencing tokens, which follow them */
     bool slow;            /* for failovers, which take seconds: longer leases and holds, and a rest between turns */
+    bool lagging;         /* replies take up to 3 s: default timeouts, and renewed leases that are long enough for that */
     bool sharing;         /* readers and permits contend with the writers */
     atomic_int doublings; /* of the node timeout, with `slow`, for a machine that is overloaded */
     atomic_uint_fast64_t seed;

@@ -3,10 +3,12 @@
  * at random. No two of them may ever claim the same lock at the same time, and fencing tokens rise.
  *
  * usage: storm [--seconds=50] [--seed=N] [--clients=6] [--least=100] [--wipe=0] [--forget=0] [--steps=0] [--servers=5]
- *              [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0]
+ *              [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0] [--lag=0]
  *   --least   each of the two fronts has to make so many claims; the storm goes on for up to a minute longer for that
  *
  *   --sharing 1: writers, readers and permits contend: never a writer beside anybody, never more permits than there are
+ *
+ *   --lag     1: replies take up to 3 s for seconds on end, beside the other faults, which come more rarely
  *
  *   --wipe    1: killed servers come back empty; then two may claim a lock, but tokens must rise all the same
  *
@@ -47,6 +49,8 @@ struct storm {
     struct log *log;
     ts_servers servers;
     const char *urls;
+    ts_router *router; /* with --lag */
+    int64_t lag_changes_at;
     bool failed; /* a client died */
     struct victim server[STORM_SERVERS], client[STORM_CLIENTS];
     pid_t pid[STORM_CLIENTS];
@@ -106,7 +110,7 @@ static bool end_clients(struct storm *storm)
     atomic_store(&storm->log->stop, true);
     for (int i = 0; i < storm->clients; i++)
         kill(storm->pid[i], SIGCONT);
-    int64_t end = ts_mono_ms() + 20000;
+    int64_t end = ts_mono_ms() + (storm->log->lagging ? 40000 : 20000);
     for (int i = 0; i < storm->clients; i++) {
         int status = 0;
         while (waitpid(storm->pid[i], &status, WNOHANG) == 0 && ts_mono_ms() < end)
@@ -218,13 +222,36 @@ static void step_clocks(struct storm *storm)
             continue;
         ts_server_step(storm->servers.at[i], 5000 + (int64_t)(log_random(storm->log) % 10000));
         victim->lost_ns = boot_ns();
-        victim->step_at = soon(storm, 1000);
+        victim->step_at = soon(storm, storm->log->lagging ? 30000 : 1000);
         storm->done[8]++;
     }
 }
 
+static void vary_lag(struct storm *storm)
+{
+    if (!storm->router || ts_mono_ms() < storm->lag_changes_at)
+        return;
+    uint64_t r = log_random(storm->log);
+    ts_router_delay_replies(storm->router, (int)(r % 1500 >> (r >> 32) % 3));
+    storm->lag_changes_at = soon(storm, 10000);
+}
+
+/* Puts a router before the servers, and returns their URLs there. */
+static const char *route_servers(struct storm *storm)
+{
+    static char urls[STORM_SERVERS * 32];
+    storm->router = ts_router_start();
+    for (int i = 0, length = 0; i < storm->servers.count; i++) {
+        int guard, port = ts_port_reserve(&guard);
+        ts_router_forward(storm->router, port, 2 + i, ts_server_port(storm->servers.at[i]));
+        length += snprintf(urls + length, sizeof urls - (size_t)length, "%sredis://127.0.0.1:%d", i ? "," : "", port);
+    }
+    return urls;
+}
+
 static void set_right(struct storm *storm, bool all)
 {
+    vary_lag(storm);
     int64_t now = all ? INT64_MAX : ts_mono_ms();
     for (int i = 0; i < storm->servers.count; i++) {
         struct victim *victim = &storm->server[i];
@@ -277,13 +304,13 @@ static bool blow(struct storm *storm, int64_t seconds, uint64_t least)
             harm_server(storm, kind);
         else
             harm_client(storm, kind);
-        next = soon(storm, storm->log->steps ? 1000 : 250); /* all have to know a clock first */
+        next = soon(storm, storm->log->lagging ? 8000 : storm->log->steps ? 1000 : 250); /* all have to know a clock first */
     }
     return true;
 }
 
 /* Clients leave keys behind if they are killed, or end while a server is silent. Each of those has to end by itself, and in time. */
-static bool keys_expire(ts_server *server)
+static bool keys_expire(ts_server *server, int64_t longest_ttl)
 {
     bool ok = true;
 
@@ -298,7 +325,7 @@ static bool keys_expire(ts_server *server)
         const char *value = found->element[0]->str;
         bool reserved = *value == '~' || strstr(value, " ~"); /* the key, or a line of its holder list */
         int64_t left = found->element[1]->integer;
-        if (left != -1 && left <= (reserved ? STORM_RESERVE : STORM_LONGEST))
+        if (left != -1 && left <= (reserved ? STORM_RESERVE : longest_ttl))
             continue;
         printf("FAIL: %s is left %s, with a PTTL of %" PRId64 "\n", key, reserved ? "reserved" : "locked", left);
         ok = false;
@@ -311,14 +338,14 @@ static bool run(struct storm *storm, int count, int64_t seconds, uint64_t least)
     static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "always", NULL};
     ts_servers_start_with(&storm->servers, count,
                           &(ts_server_options){.args = storm->forget ? NULL : args, .own_clock = storm->log->steps});
-    storm->urls = storm->servers.urls;
+    storm->urls = storm->log->lagging ? route_servers(storm) : storm->servers.urls;
     for (int i = 0; i < storm->clients; i++)
         start_client(storm, i);
     bool ok = blow(storm, seconds, least);
     set_right(storm, true);
     ok = end_clients(storm) && ok;
     for (int i = 0; i < count; i++)
-        ok = keys_expire(storm->servers.at[i]) && ok;
+        ok = keys_expire(storm->servers.at[i], storm_longest_ttl(storm->log)) && ok;
     printf("servers: %d stopped, %d killed, %d cut off their clients, %d paused writing; clients: %d stopped, %d killed\n",
            storm->done[0], storm->done[1], storm->done[2], storm->done[3], storm->done[4], storm->done[5]);
     if (storm->forget)
@@ -378,6 +405,7 @@ static bool run_topology(struct storm *storm, int64_t sentinel, enum topology_fa
     storm->log->slow = true;
     topology_start(&servers, !sentinel);
     storm->urls = servers.d->url;
+    storm->router = storm->log->lagging ? servers.d->router : NULL;
     for (int i = 0; i < storm->clients; i++)
         start_client(storm, i);
     disturb_clients(storm, 1000);
@@ -407,10 +435,11 @@ int main(int argc, char **argv)
 {
     static struct storm storm;
     int64_t seconds = 50, seed = ts_now_ms(), clients = 6, least = 100, wipe = 0, forget = 0, servers = STORM_SERVERS, steps = 0;
-    int64_t sentinel = 0, cluster = 0, faults = FAULTS_ALL, sharing = 0;
+    int64_t sentinel = 0, cluster = 0, faults = FAULTS_ALL, sharing = 0, lag = 0;
     for (int i = 1; i < argc; i++) {
         if (number(argv[i], "--sentinel=", &sentinel) || number(argv[i], "--cluster=", &cluster) ||
-            number(argv[i], "--sharing=", &sharing) || (number(argv[i], "--faults=", &faults) && faults < FAULT_SETS))
+            number(argv[i], "--sharing=", &sharing) || number(argv[i], "--lag=", &lag) ||
+            (number(argv[i], "--faults=", &faults) && faults < FAULT_SETS))
             continue;
         if (number(argv[i], "--seconds=", &seconds) || number(argv[i], "--seed=", &seed) ||
             number(argv[i], "--clients=", &clients) || number(argv[i], "--least=", &least) || number(argv[i], "--wipe=", &wipe) ||
@@ -419,7 +448,7 @@ int main(int argc, char **argv)
         fprintf(
             stderr,
             "usage: %s [--seconds=50] [--seed=N] [--clients=6] [--least=100] [--wipe=0] [--forget=0] [--steps=0] [--servers=5]\n"
-            "       [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0]\n",
+            "       [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0] [--lag=0]\n",
             argv[0]);
         return 2;
     }
@@ -428,6 +457,7 @@ int main(int argc, char **argv)
     storm.wipe = wipe != 0;
     storm.forget = forget != 0;
     storm.log->steps = steps != 0;
+    storm.log->lagging = lag != 0;
     storm.log->sharing = sharing != 0;
     storm.log->trust = forget == 1 || (!forget && (sentinel || cluster)) ? RL_TRUST_STRICT : RL_TRUST_ALL;
     atomic_store(&storm.log->seed, (uint64_t)seed);

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: MIT */
+/* test_slow.c - the adaptive timeout in virtual time: what raises it, who gets it, and when it ends (S11.9, S11.10). */
+#include "../servers.h"
+
+enum { TTL = 10000 };
+
+static rli_span timeout(void)
+{
+    return rli_env_timeout(&net.client->env, fake.now);
+}
+
+static void set_mute(uint32_t count, bool mute)
+{
+    for (uint32_t i = 0; i < count; i++)
+        net.servers[i].mute = mute;
+}
+
+/* The first `slow` of these servers answer one try-lock after 400 ms. */
+static void begin_slow(uint32_t servers, uint32_t slow)
+{
+    rl_lock *lock = NULL;
+
+    begin(servers);
+    assert_int_equal(let_go(hold("first", TTL)), RL_OK);
+    set_mute(slow, true);
+    struct rli_op *op = start_acquire("late", TTL, 0);
+
+    pass(400 * MS);
+    assert_true(timeout() == 250 * MS); /* Silence teaches nothing. */
+    set_mute(slow, false);
+    pass(0);
+    if (take(op, &lock) == RL_OK)
+        assert_int_equal(let_go(lock), RL_OK);
+}
+
+static void only_a_needed_server_raises_the_timeout(void **state)
+{
+    (void)state;
+    for (uint32_t slow = 1; slow <= 3; slow++) {
+        begin_slow(3, slow);
+        assert_true(timeout() == (slow == 1 ? 250 : 1600) * MS);
+        end();
+    }
+}
+
+static void the_timeout_falls_back(void **state)
+{
+    (void)state;
+    begin_slow(1, 1);
+    assert_int_equal(let_go(hold("a", TTL)), RL_OK);
+    assert_true(timeout() == 1600 * MS); /* One quick answer does not end it. */
+    pass(1600 * MS);
+    assert_int_equal(let_go(hold("a", TTL)), RL_OK);
+    assert_true(timeout() == 250 * MS);
+    end();
+
+    begin_slow(1, 1);
+    pass(29999 * MS);
+    assert_true(timeout() == 1600 * MS);
+    pass(MS);
+    assert_true(timeout() == 250 * MS);
+    end();
+}
+
+static void an_attempt_keeps_to_its_wait_and_its_budget(void **state)
+{
+    static const struct {
+        int64_t ttl, wait, lasts;
+    } cases[] = {{60000, 0, 250}, {60000, 700, 700}, {60000, 20000, 1600}, {10000, 20000, 1000}, {1000, 20000, 250}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        begin_slow(1, 1);
+        set_mute(1, true);
+        struct rli_op *op = start_acquire("a", cases[i].ttl, cases[i].wait);
+
+        assert_int_equal((op->deadline - fake.now) / MS, cases[i].lasts);
+        rli_op_cancel(op, fake.now);
+        assert_int_equal(take(op, NULL), RL_CANCELED);
+        end();
+    }
+}
+
+static void a_chosen_node_timeout_limits_locks_without_renewal(void **state)
+{
+    struct rli_terms terms = {.node_timeout = 100 * MS};
+
+    (void)state;
+    assert_true(rli_attempt_budget(&terms, 9000 * MS, false) == 0);
+    assert_true(rli_attempt_budget(&terms, 9000 * MS, true) == 3000 * MS);
+}
+
+/* A blocking client reads a straggler's reply only in its next call. */
+static void an_unread_reply_is_not_slow(void **state)
+{
+    (void)state;
+    begin(1);
+    assert_int_equal(let_go(hold("first", TTL)), RL_OK);
+    node_of(0)->pool->idle_since = fake.now;
+    rli_node_note_delay(node_of(0), fake.now, fake.now + 250 * MS, fake.now + 60000 * MS);
+    assert_true(node_of(0)->latency.peak == 0);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_needed_server_raises_the_timeout),
+        cmocka_unit_test(the_timeout_falls_back),
+        cmocka_unit_test(an_attempt_keeps_to_its_wait_and_its_budget),
+        cmocka_unit_test(a_chosen_node_timeout_limits_locks_without_renewal),
+        cmocka_unit_test(an_unread_reply_is_not_slow),
+    };
+    return cmocka_run_group_tests_name("slow", tests, NULL, NULL);
+}
