@@ -171,7 +171,8 @@ typedef struct rl_options {
     const char *prefix;         /* "rl:"; put before every name to make the key; at most RL_MAX_PREFIX bytes; "" shares keys
                                    with other Redlock clients; copied */
     const char *client_name;    /* "redlatch"; shown by CLIENT LIST; printable ASCII without spaces, at most 64; copied */
-    int64_t node_timeout_ms;    /* 250; 1 .. 600000; for one node to be looked up, connected to and to answer one request */
+    int64_t node_timeout_ms;    /* 250; 1 .. 600000; for one node to be looked up, connected to and to answer one request.
+                                   Waits, renewals and elections give a slow node longer, also if this is set: see rl_acquire_with */
     int64_t cleanup_timeout_ms; /* 250; 0 .. 600000; extra time to undo a failed attempt */
     int64_t retry_min_ms;       /* 5; 1 .. retry_max; a pause between attempts is uniform in [min, bound], */
     int64_t retry_max_ms;       /* 200; .. 600000; where bound doubles from 20 up to max; never beyond the holder's lease.
@@ -267,7 +268,7 @@ typedef struct rl_request {
                            and the like (redlatch(7), KEYS). Borrowed for the call */
     size_t name_len;    /* 1 .. RL_MAX_NAME */
     int64_t ttl_ms;     /* RL_MIN_TTL_MS .. RL_MAX_TTL_MS; if the holder dies, the lock is free after this time */
-    int64_t wait_ms;    /* 0 = one attempt (default), RL_FOREVER, or how long to try */
+    int64_t wait_ms;    /* 0 = do not wait for a holder (default), RL_FOREVER, or how long to try */
     const char *label;  /* tells others who holds the lock: up to RL_MAX_LABEL printable ASCII bytes, appended to the token after
                            ':'. NULL (default) = "host:pid" of this process; "" = none. Borrowed for the call */
     uint32_t fail_fast; /* 1 = wait only for other holders: RL_E_NO_QUORUM and RL_E_TOO_SLOW end the call at once; 0 (default) */
@@ -396,7 +397,7 @@ RL_API RL_CHECK int rl_client_vouch(rl_client *client, rl_report *report);
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------------------ */
 
-/* Takes the lock `name` for ttl_ms, waiting for at most wait_ms (0 = one attempt, RL_FOREVER). The short form of
+/* Takes the lock `name` for ttl_ms, waiting for at most wait_ms (0 = not at all, RL_FOREVER). The short form of
  * rl_acquire_with: name ends at its NUL. See there for everything else. */
 RL_API RL_CHECK int rl_acquire(rl_client *client, const char *name, int64_t ttl_ms, int64_t wait_ms, rl_lock **ret_lock);
 
@@ -440,6 +441,9 @@ RL_API RL_CHECK int rl_acquire_renewed(rl_client *client, const char *name, int6
  *                     with a field this library does not know.
  *   RL_E_NO_MEMORY    RL_E_FORKED
  * After any result but RL_OK you do not hold the lock, and the library undoes what the call may have set.
+ * If several try at once and each gets only some of the nodes, they try again, even with wait_ms 0. So it is rare that nobody wins.
+ * A call that waits, without fail_fast, gives slow nodes more than node_timeout_ms. That can use up a third of the ttl with renew. Without
+ * renew it can use up a tenth, and applies only with the default node_timeout_ms. Work within rl_lock_remaining_ms, or set min_validity_ms.
  * The result is that of the last complete attempt. No attempt is begun that has no time to end.
  * Blocks for at most max(wait_ms, node_timeout_ms) + cleanup_timeout_ms; for a read lock or a permit on several nodes, node_timeout_ms counts
  * twice. Thread-safe. Since 0.1. */

@@ -140,7 +140,7 @@ RL_API int rl_client_renewal_failure(rl_client *client, rl_report *report);
  *
  * report: (may be NULL) what each node said; a node without a problem has RL_NODE_YES. Unless the queue is off, its text says why waiters poll there, if
  *     they do ("waiters poll: no HELLO"). Where 3 round trips (5 with Sentinel or Cluster) take longer than node_timeout_ms,
- *     the text says so: there a lost connection may not come back. Use a longer node_timeout_ms.
+ *     the text says so: there a call that does not wait fails whenever it has to connect. Use a longer node_timeout_ms.
  *
  * With a Sentinel or Cluster URL it first waits up to node_timeout_ms + 100 ms for all Sentinels or primaries to answer a poll. Each shard
  *     of a cluster then gets a probe of its own, one after the other, which adds to the time below. The URL's result and findings are those

@@ -203,7 +203,7 @@ void rli_node_explain(const struct rli_voter *voter, const struct rli_node *node
         explain_wait(node, ret);
     ret->hint = (uint8_t)hint_of(ret, voter, node);
     bool timed_out = ret->sys_errno == ETIMEDOUT && (ret->step == RLI_STEP_LOGIN || ret->step == RLI_STEP_COMMAND);
-    bool spoke_tls = ret->sys_errno == ETIMEDOUT && ret->step == RLI_STEP_TLS && (node->worked.size || node->latency.peak);
+    bool spoke_tls = ret->sys_errno == ETIMEDOUT && ret->step == RLI_STEP_TLS && (node->has_worked || node->latency.peak);
 
     if (spoke_tls || (!ret->words_len && (timed_out || answer->outcome == RL_NODE_LATE)))
         explain_delay(node, ret);
