@@ -15,7 +15,11 @@
 #endif
 
 /* Where that way is left: for a fault, to wait, or for another kind of call. On the declaration that callers see. */
+#ifdef __OPTIMIZE_SIZE__ /* A function with one caller is smaller as part of it. */
+#define RLI_COLD __attribute__((cold))
+#else
 #define RLI_COLD __attribute__((cold, noinline))
+#endif
 
 /* Among thousands of locks the next one is in no cache: it is asked for while there is other work to do. */
 static inline void rli_prefetch(const void *object, size_t size)
