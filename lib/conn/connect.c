@@ -201,9 +201,9 @@ RLI_COLD static void set_address_deadline(struct rli_node *node, rli_instant now
 /* A connect callback was promised the node timeout. */
 RLI_COLD static void begin_step(struct rli_node *node, rli_instant now)
 {
+    node->step_begun = now;
     rli_span timeout = rli_max(rli_node_timeout(node, now), rli_node_retry_timeout(node));
 
-    node->step_begun = now;
     if (timeout == node->env->terms.node_timeout || (node->env->connector && rli_node_step(node) == RLI_STEP_CONNECT))
         return;
     node->expires = rli_add(now, timeout);
@@ -669,7 +669,7 @@ RLI_COLD void rli_node_give_up_silent(struct rli_node *node, rli_instant now)
     remember_peer(node);
     count_useless(node, false, now);
     node->reconnecting = true;
-    if (node->needed) { /* It stays needed, and a holder connects again without waiting for its next try (R4). */
+    if (node->needed && node->pool->stop_at > now) { /* It stays needed, and the holder connects again at once (R4). */
         node->backoff = rli_max(node->backoff, backoff_first);
         node->dropped = true;
     }

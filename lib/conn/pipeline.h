@@ -62,7 +62,7 @@ enum { RLI_MAX_CONNECTIONS = 576 }; /* of a client; bounds the poll set */
 struct rli_pool {             /* what the nodes of a client share */
     struct rli_node *dirty;   /* those with wishes or bytes for the driver, by rising index */
     bool met;                 /* one of the servers has shown a canary */
-    rli_instant stop_at;      /* a holder whose renewal fails must stop then (S11.11); 0: none fails */
+    rli_instant stop_at;      /* a holder whose renewal fails must stop then (S11.11); past or 0: none fails */
     rli_instant last_request; /* when the last one was made that is no renewal */
     rli_instant last_active;  /* when the client last made a request or looked at its timers */
     rli_instant idle_since;   /* while it reads what may have arrived at any time since then; else 0 */

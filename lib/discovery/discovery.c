@@ -656,6 +656,17 @@ static bool may_mark_new(const struct rli_discovery *d)
     return true;
 }
 
+/* The finding that all shards are new has become too old (T10). They are read again beside a poll, so that both are fresh together.
+ * On a server that is too slow even for that, a grace period begins. */
+static void discard_finding(struct rli_discovery *d, struct rli_node *node, rli_instant now)
+{
+    node->conn.pending.waits = false;
+    d->sources.wanted = true;
+    if (rli_max(rli_latency_peak(&node->latency, now), rli_sources_latency(&d->sources)) < poll_refresh ||
+        rli_node_enrol_bare(node, now))
+        rli_servers_read_again(node, now);
+}
+
 /* Returns true if a handshake or a request still waits for a canary. */
 static bool write_canaries(struct rli_discovery *d, rli_instant now)
 {
@@ -666,8 +677,8 @@ static bool write_canaries(struct rli_discovery *d, rli_instant now)
 
         if (rli_node_awaits_poll_since(node) == RLI_NEVER)
             continue;
-        if (awaits_new_mark(node) && now >= rli_add(node->conn.pending.since, rli_env_timeout(node->env, now)))
-            rli_servers_read_again(node, now);
+        if (awaits_new_mark(node) && now >= rli_add(node->conn.pending.since, node->env->terms.node_timeout))
+            discard_finding(d, node, now);
         else if (awaits_new_mark(node) ? marks : may_write_canary(d, d->shards[i]))
             rli_node_write_canary(node, now);
         else

@@ -33,7 +33,7 @@ static bool shows_past_use(const struct rli_node *node, rli_instant now)
     if (node->state != RLI_NODE_READY || !node->trust.intent || !canary->length)
         return false;
     return !rli_canary_found_new(canary, 1) ||
-           rli_until(server_now, rli_from_ms(rli_canary_born(canary))) >= rli_env_timeout(node->env, now);
+           rli_until(server_now, rli_from_ms(rli_canary_born(canary))) >= node->env->terms.node_timeout;
 }
 
 /* Is the shard's own connection dealing with its canary, or has it done so lately? */

@@ -190,11 +190,16 @@ static void fail(struct rli_keep *keep, rl_lock *lock, rli_instant now)
     arm(keep, lock, now);
 }
 
-RLI_COLD static void fail_try(struct rli_keep *keep, rl_lock *lock, bool timed_out, rli_instant now)
+void rli_keep_note_failure(struct rli_keep *keep, const rl_lock *lock, rli_instant now)
 {
     struct rli_pool *pool = pool_of(keep);
 
     pool->stop_at = rli_min(pool->stop_at > now ? pool->stop_at : RLI_NEVER, stop_time(keep, lock, now));
+}
+
+RLI_COLD static void fail_try(struct rli_keep *keep, rl_lock *lock, bool timed_out, rli_instant now)
+{
+    rli_keep_note_failure(keep, lock, now);
     attend(keep, rli_min(rli_lock_valid_until(lock), rli_add(now, RLI_MAX_ADAPTIVE_TIMEOUT))); /* A late answer still counts. */
     rli_renewal_failure_note(&keep->failure, keep->rounds->voters, lock, timed_out, now);
     fail(keep, lock, now);
@@ -229,12 +234,14 @@ static void changed(struct rli_keep *keep, rl_lock *lock, rli_instant now)
 
 void rli_keep_look(struct rli_keep *keep, rl_lock *lock, rli_instant now)
 {
-    rli_instant before = lock->elected ? rli_lock_valid_until(lock) : RLI_GONE;
+    rli_instant before = rli_lock_valid_until(lock);
 
     switch (rli_lock_refresh(lock, now)) {
     case RLI_LOCK_UNCHANGED:
         break;
     case RLI_LOCK_CHANGED:
+        if (pool_of(keep)->stop_at == before && rli_lock_valid_until(lock) > before) /* It was extended after all. */
+            pool_of(keep)->stop_at = 0;
         changed(keep, lock, now);
         if (lock->elected && rli_lock_valid_until(lock) < before) /* a longer lease only makes its timer early */
             wake_election(keep, lock);

@@ -55,6 +55,9 @@ void rli_keep_end(struct rli_keep *keep, rl_lock *lock); /* not by loss */
 /* Is it over at that time? Whoever asks tells the holder so. */
 RLI_COLD bool rli_keep_is_over(struct rli_keep *keep, rl_lock *lock, rli_instant now);
 
+/* A renewal or extension has failed, so connections must be replaced in time for the next (S11.11). */
+void rli_keep_note_failure(struct rli_keep *keep, const rl_lock *lock, rli_instant now);
+
 /* A quorum has extended it. */
 void rli_keep_renewed(struct rli_keep *keep, rl_lock *lock, rli_instant now);
 

@@ -192,10 +192,12 @@ static void slow_servers(void)
         must_keep_holding();
         return;
     }
-    if (one_in(2))
+    bool used = one_in(2), grace = !used && nature.topologies && delay_ms >= 700; /* T10 */
+
+    if (used)
         use_servers();
     slow_down(delay_ms);
-    must_acquire(users, request_for("free", 200000, 10000 + 25 * delay_ms, false));
+    must_acquire(users, request_for("free", 200000, (grace ? 220000 : 10000) + 25 * delay_ms, false));
     check_budget(delay_ms);
 }
 

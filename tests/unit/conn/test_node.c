@@ -608,7 +608,7 @@ static void a_needed_node_gets_longer_after_each_timeout(void **state)
     for (int timeouts = 0; timeouts < 3; timeouts++) {
         ask(RLI_EXTEND, "a", 10000 * MS);
         rli_node_connected(&alone.node, fake.now);
-        expect_tick_in((250 + 400 * timeouts) * MS);
+        expect_tick_in((250 + 100 * timeouts) * MS);
         expect_log("a!unreachable,ETIMEDOUT");
     }
     ask(RLI_EXTEND, "a", 10000 * MS);
@@ -616,6 +616,24 @@ static void a_needed_node_gets_longer_after_each_timeout(void **state)
     ask(RLI_EXTEND, "a", 10000 * MS);
     rli_node_connected(&alone.node, fake.now);
     expect_tick_in(250 * MS);
+    end();
+}
+
+/* FC5: clients that abandon their TLS handshakes can keep a server down. */
+static void a_tls_handshake_gets_much_longer_after_each_timeout(void **state)
+{
+    (void)state;
+    begin();
+    struct rli_url url = *alone.node.url;
+
+    url.tls = true;
+    alone.node.url = &url;
+    alone.node.needed = true;
+    for (int timeouts = 0; timeouts < 3; timeouts++) {
+        ask(RLI_EXTEND, "a", 10000 * MS);
+        rli_node_securing(&alone.node, fake.now);
+        expect_tick_in((250 + 400 * timeouts) * MS);
+    }
     end();
 }
 
@@ -631,7 +649,7 @@ static void a_resumed_handshake_keeps_its_longer_time(void **state)
     ask(RLI_EXTEND, "a", 10000 * MS);
     rli_node_connected(&alone.node, fake.now);
     rli_node_resumed(&alone.node, fake.now);
-    expect_tick_in(650 * MS);
+    expect_tick_in(350 * MS);
     end();
 }
 
@@ -1234,6 +1252,7 @@ int main(void)
         cmocka_unit_test(time_is_granted_again_for_the_handshake),
         cmocka_unit_test(a_needed_node_is_given_up_soon),
         cmocka_unit_test(a_needed_node_gets_longer_after_each_timeout),
+        cmocka_unit_test(a_tls_handshake_gets_much_longer_after_each_timeout),
         cmocka_unit_test(a_resumed_handshake_keeps_its_longer_time),
         cmocka_unit_test(a_slow_handshake_is_a_late_answer),
         cmocka_unit_test(only_an_answer_in_time_ends_the_back_off),
