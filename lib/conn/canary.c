@@ -238,7 +238,7 @@ RLI_COLD enum rli_question rli_node_lineage_question(const struct rli_node *node
 {
     const struct rli_sight *sight = &node->conn.greeting.sight;
 
-    return sight->has_run_id && !strchr(sight->run, ':') ? RLI_ASK_SERVER : RLI_ASK_REPLICATION;
+    return sight->has_run_id && !sight->has_replid ? RLI_ASK_SERVER : RLI_ASK_REPLICATION;
 }
 
 static bool is_same_lineage(struct rli_node *node, const struct rli_reply *reply)
@@ -250,9 +250,9 @@ static bool is_same_lineage(struct rli_node *node, const struct rli_reply *reply
     bool same = !length || (node->env->trust == RLI_TRUST_AUTO && !by_run_id && rli_has_own_data(reply->text));
 
     node->conn.replica = length && rli_is_replica(reply->text);
-    known = known ? known + 1 : sight->run;
+    known = known && !by_run_id ? known + 1 : sight->run;
     if ((!length && (sight->has_run_id || sight->has_replid)) ||
-        (!same && (strlen(known) != length || memcmp(known, data, length) != 0)))
+        (!same && (strcspn(known, ":") != length || memcmp(known, data, length) != 0)))
         return false;
     /* A replica keeps its id until the other's data has come, which may be at any moment. */
     node->conn.master_at = node->conn.replica ? RLI_GONE : node->trust.lineage.sent;
