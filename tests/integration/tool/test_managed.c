@@ -44,9 +44,9 @@ static void imitate(ts_proxy *const *shards, int count, int which, enum ids ids,
     for (int i = 0; i < count; i++)
         length += snprintf(text + length, sizeof text - (size_t)length,
                            "*3\r\n:%d\r\n:%d\r\n*3\r\n$9\r\n127.0.0.1\r\n:%d\r\n$40\r\n%040d\r\n", i * 16384 / count,
-                           (i + 1) * 16384 / count - 1, ts_proxy_port(shards[i]), i + 1);
+                           (i + 1) * 16384 / count - 1, ts_proxy_port(shards[i]), ts_proxy_port(shards[i]));
     ts_proxy_answer(proxy, "CLUSTER SLOTS", -1, text);
-    snprintf(text, sizeof text, "%040d", which + 1);
+    snprintf(text, sizeof text, "%040d", ts_proxy_port(proxy));
     answer_text(proxy, "CLUSTER MYID", text);
     if (ids == REFUSED) {
         ts_proxy_answer(proxy, "INFO", -1, "-NOPERM this user has no permissions to run the 'info' command\r\n");
@@ -204,25 +204,59 @@ static void the_manual_agrees(void **state)
 
 /* ---- Run ids --------------------------------------------------------------------------------- */
 
-static void a_connected_client_rereads_the_run_id(void **state)
+static void show_ids(ts_proxy *proxy, const char *run_id, const char *replication)
+{
+    ts_proxy_clear(proxy);
+    answer_text(proxy, "INFO server", run_id);
+    answer_text(proxy, "INFO replication", replication);
+}
+
+static void check_rereading(const char *replication)
 {
     enum { PAUSE_MS = 600 }; /* A failover is assumed to stop writes for half a second. */
     ts_proxy *proxy = ts_proxy_to(server);
     rl_client *client = new_client(use_endpoint(proxy, false));
 
-    (void)state;
     ts_ok(server, "FLUSHALL");
-    imitate(&proxy, 1, 0, RUN_ID, 1);
+    show_ids(proxy, "run_id:a1\r\n", replication);
     ts_equal(cycle(client, "job"), RL_OK);
     ts_sleep_ms(PAUSE_MS);
     ts_equal(cycle(client, "job"), RL_OK);
     ts_equal(ts_proxy_seen(proxy).connections, 1);
-    imitate(&proxy, 1, 0, RUN_ID, 2);
+    show_ids(proxy, "run_id:a2\r\n", replication);
     ts_sleep_ms(PAUSE_MS);
     ts_equal(cycle(client, "job"), RL_BUSY);
     ts_check(!strstr(rl_last_error(), "eviction"), "%s", rl_last_error());
     rl_client_free(client);
     ts_proxy_stop(proxy);
+}
+
+static void a_connected_client_rereads_the_run_id(void **state)
+{
+    (void)state;
+    check_rereading("role:master\r\n");
+    check_rereading("role:master\r\nmaster_replid:0000000000000000000000000000000000000000\r\n");
+}
+
+/* Both proxies lead to one server, so the new primary is like a replica that happens to have every lock. */
+static void the_drill_doubts_a_run_id_that_stays(void **state)
+{
+    ts_proxy *old = ts_proxy_to(server), *promoted = ts_proxy_to(server);
+    char url[96];
+
+    (void)state;
+    ts_ok(server, "FLUSHALL");
+    imitate(&old, 1, 0, RUN_ID, 1);
+    imitate(&promoted, 1, 0, RUN_ID, 1);
+    ts_proxy_refuse(promoted, true);
+    snprintf(url, sizeof url, "%s,127.0.0.1:%d", use_endpoint(old, true), ts_proxy_port(promoted));
+    struct tool drill = start("bench", "--drill", "--json", "--ttl", "10m", "--urls", url);
+    await_text(&drill, "trigger the failover now");
+    ts_proxy_stop(old);
+    ts_proxy_refuse(promoted, false);
+    await_text(&drill, "had no grace period");
+    ts_equal(end_of(&drill), BUSY);
+    ts_proxy_stop(promoted);
 }
 
 /* The tag {b} belongs to the first shard, and {a} to the second. */
@@ -283,4 +317,5 @@ static void waiters_poll_where_scripts_cannot_publish(void **state)
 }
 
 TOOL_MAIN(3, "managed", ts_test(each_kind_of_info), ts_test(a_connected_client_rereads_the_run_id),
-          ts_test(waiters_poll_where_scripts_cannot_publish), ts_test(the_manual_agrees), ts_test(shards_need_run_ids_of_their_own))
+          ts_test(waiters_poll_where_scripts_cannot_publish), ts_test(the_manual_agrees), ts_test(shards_need_run_ids_of_their_own),
+          ts_test(the_drill_doubts_a_run_id_that_stays))

@@ -224,7 +224,7 @@ static bool challenge_some(struct drill_shard *shard, int64_t previous_at)
 {
     int64_t next_at = INT64_MAX;
 
-    for (struct held_lock *held = shard->youngest; held && !cancel_signal(); next_at = held->asked_at, held = held->older) {
+    for (struct held_lock *held = shard->youngest; held; next_at = held->asked_at, held = held->older) {
         bool is_chosen = held == shard->youngest || is_between(shard->disrupted_at, held->asked_at, next_at) ||
                          is_between(shard->failover_at, held->asked_at, next_at) ||
                          is_between(previous_at, held->asked_at, next_at);

@@ -22,6 +22,19 @@ bool verdict_has_resumed(const struct drill *drill, int64_t for_ms)
     return drill->event_at != 0;
 }
 
+/* With a replication id, only a handover can skip the grace period of a new primary. Without one, so can an unchanged run id. */
+static bool was_undetected(const struct drill *drill)
+{
+    rl_finding finding = {.size = sizeof finding};
+    bool lacks_replid = false, lacks_grace = false;
+
+    for (size_t i = 0; rl_report_finding(drill->findings, i, &finding) == RL_OK; i++)
+        lacks_replid |= finding.code == RL_FINDING_UNDETECTED_FAILOVER;
+    for (size_t i = 0; i < drill->shard_count; i++)
+        lacks_grace |= drill->shards[i].failover_at && !drill->shards[i].grace_at;
+    return drill->primary_changed && lacks_replid && lacks_grace;
+}
+
 /* Returns why the absence of overlaps proves nothing, and what to change, or NULL. */
 static const char *doubt(const struct drill *drill)
 {
@@ -44,6 +57,9 @@ static const char *doubt(const struct drill *drill)
         if (drill->shards[i].refused_at < drill->shards[i].failover_at)
             return "The locks from before the failover had expired before a new client could try them. Use a --ttl well above "
                    "the length of the outage.";
+    if (was_undetected(drill))
+        return "The new primary had no grace period, and happened to grant no held lock. Unless that was a 'redlatch handover', "
+               "clients cannot detect a failover here, and a primary that lags will grant one: use fencing tokens.";
     if (trust == RL_TRUST_AUTO && !drill->anchor_survived)
         return "The servers kept nothing of the drill. Had a new client come first, it could have taken them for new servers and "
                "got a held lock. Set trust to strict, or enable persistence.";
