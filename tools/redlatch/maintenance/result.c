@@ -33,7 +33,7 @@ static bool follows_successor(struct shard *shard)
                                                        strtol(shard_info(shard, "master_port"), NULL, 10) == shard->successor.port
                                                  : shard_shows(shard, "master_link_status", "down");
     return (shard_shows(shard, "role", "slave") && (aims_at_it || shard_shows(shard, "master_replid", replid))) ||
-           shard_fail(shard, RL_BUSY, "send it REPLICAOF, or stop it");
+           shard_fail(shard, RL_BUSY, "send it %s, or stop it", shard_has_sentinels(shard) ? "REPLICAOF" : "CLUSTER REPLICATE");
 }
 
 /* Only the successor shows that a replica is waiting for its snapshot. */
