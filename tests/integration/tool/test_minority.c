@@ -25,10 +25,12 @@ static void wait_beside_a_silent_server(const char *script)
     struct tool tool = start_on_terminal("sh", "-c", script, TOOL, "-t1h", "--node-timeout=5m", "--urls", three.urls);
     await_text(&tool, "its holder has a longer ttl");
     await_text(&tool, "for job: held by web-3:812");
-    /* The server that wakes the waiter comes last, so that no attempt is split. */
+    /* The server that wakes the waiter comes first, so that its attempt is split. */
     bool queue = ts_exists(three.at[1], "{rl:job}:queue");
-    ts_del(three.at[!queue], "rl:job");
-    ts_equal(run_with((const char *[]){"env", token, TOOL, "unlock", "--urls", ts_server_url(three.at[queue]), "job", NULL}), 0);
+    for (int i = 0; i < 2; i++) {
+        const char *url = ts_server_url(three.at[i ? !queue : queue]);
+        ts_equal(run_with((const char *[]){"env", token, TOOL, "unlock", "--urls", url, "job", NULL}), 0);
+    }
     await_text(&tool, "acquired");
     ts_server_resume(three.at[2]);
     ts_equal(end_of(&tool), 0);
@@ -84,6 +86,27 @@ static void only_a_split_vote_is_reported(void **state)
     expect_skip("");
 }
 
+static bool was_inspected(void *inspected)
+{
+    return ts_calls(inspected, "zcard") > 0;
+}
+
+/* The paused server holds the inspection up until one of the two rivals has won. */
+static void a_split_that_a_rival_wins_is_not_reported(void **state)
+{
+    (void)state;
+    start_three();
+    ts_set_px(three.at[0], "rl:job", TOKEN, 600000);
+    ts_set_px(three.at[1], "rl:job", OTHER_TOKEN, 600000);
+    ts_server_pause(three.at[2]);
+    struct tool tool = start_program(TOOL, "run", "--urls", three.urls, "-t1h", "--node-timeout=5m", "-n", "job", "true");
+    assert_true(ts_eventually(SOON, was_inspected, three.at[1]));
+    ts_set_px(three.at[1], "rl:job", TOKEN, 600000);
+    ts_server_resume(three.at[2]);
+    await_text(&tool, "held by web-3:812");
+    ts_equal(end_of(&tool), 75);
+}
+
 TOOL_MAIN(4, "minority", ts_test(run_does_not_wait_for_a_silent_server), ts_test(a_nested_run_does_not_wait_for_it),
           ts_test(lock_does_not_wait_for_it), ts_test(an_enclosing_run_is_found_without_its_name),
-          ts_test(only_a_split_vote_is_reported))
+          ts_test(only_a_split_vote_is_reported), ts_test(a_split_that_a_rival_wins_is_not_reported))

@@ -12,12 +12,14 @@
 #include "terminal/say.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum { QUIET_ERRORS_MS = 1000 }; /* errors that pass sooner are not worth a message */
+enum { SETTLE_MS = 100 };        /* for a rival's attempt or release to reach all servers */
 
 /* Of the holders of the request's permits, the one whose lease ends first. Without any, the main holder. */
 static struct holder first_rival(const struct holders *holders, const rl_request *request)
@@ -32,23 +34,25 @@ static struct holder first_rival(const struct holders *holders, const rl_request
     return rival;
 }
 
-/* Names the holder in our way. */
-static void find_obstacle(rl_client *client, const rl_request *request, const rl_report *report, struct holder *ret)
+/* Names the holder in our way. Returns false if too few servers answer. */
+static bool find_obstacle(rl_client *client, const rl_request *request, rl_report *report, struct holder *ret)
 {
+    int rc = rl_inspect(client, request->name, request->name_len, report);
     struct holders holders;
 
     holders_find(client, request->name, request->name_len, report, &holders);
     *ret = first_rival(&holders, request);
     holders_free(&holders);
+    return rc >= 0;
 }
 
-static size_t count_refusals(const rl_report *report)
+static size_t count_votes(const rl_report *report, int outcome)
 {
     rl_node_result node = {.size = sizeof node};
     size_t count = 0;
 
     for (size_t i = 0; rl_report_node(report, i, &node) == RL_OK; i++)
-        count += node.outcome == RL_NODE_HELD_BY_OTHER;
+        count += node.outcome == outcome;
     return count;
 }
 
@@ -155,20 +159,28 @@ static void on_event(rl_lock *lock, const rl_event *event, void *name)
     }
 }
 
-/* Replaces the report of a refused attempt, and the holder that it has named, with what all servers say. */
+/* Replaces the report of a refused attempt, and the holder that it has named, with what all servers say. A vote counts as split if we
+ * had a part of it, or if a key stays on a minority. Refusals alone prove nothing, since a short job may have ended by now. */
 static void inspect(rl_client *client, const rl_request *request, rl_report *report, struct holder *holder)
 {
-    size_t half = rl_report_count(report) / 2, named = holder->servers, refusals = count_refusals(report);
+    size_t half = rl_report_count(report) / 2;
+    bool may_be_split = !taking.options->wait_ms && count_votes(report, RL_NODE_HELD_BY_OTHER) && holder->servers <= half;
+    bool split = count_votes(report, RL_NODE_YES);
     int64_t grace_ms = grace_left_ms(report);
-    int rc = rl_inspect(client, request->name, request->name_len, report);
+    bool answered = find_obstacle(client, request, report, holder);
 
-    find_obstacle(client, request, report, holder);
+    if (may_be_split && !split && holder->servers && holder->servers <= half) {
+        struct holder before = *holder;
+
+        poll(NULL, 0, SETTLE_MS);
+        answered = find_obstacle(client, request, report, holder);
+        split = !strcmp(before.id, holder->id);
+    }
     if (holder->servers > half)
         return;
+    holder->split = may_be_split && split && answered;
     if (grace_ms >= 0)
         *holder = (struct holder){.forgotten = true, .left_ms = grace_ms};
-    else /* A holder may have left since the attempt, whose answers need not have named it. */
-        holder->split = rc >= 0 && refusals && !taking.options->wait_ms && (named || holder->servers ? named : refusals) <= half;
 }
 
 static int acquire(rl_client *client, rl_request *request, int64_t wait_ms, rl_report *report, rl_lock **ret_lock,
