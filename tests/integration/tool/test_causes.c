@@ -464,6 +464,10 @@ int main(int argc, char **argv)
         ts_test(a_leader_that_must_stop_says_why),
     };
 
+    if (access(RESOLVER, R_OK) != 0) { /* The loader would only warn, and the tool would ask the system's resolver. */
+        fprintf(stderr, "%s is not built; use tests/run.sh\n", RESOLVER);
+        return 1;
+    }
     whole_table = argc > 1 && strcmp(argv[1], "--all") == 0;
     ts_need_server();
     return ts_run_spread((int)COUNT(tests), "causes", tests, COUNT(tests), NULL, NULL);
