@@ -3,10 +3,13 @@
 """Kills a primary, and shows which locks, runs and leaders survive the failover.
 
     bench/survival.py BUILD_DIR cluster|sentinel DETECTION_MS TRIALS
+    bench/survival.py BUILD_DIR restart
 
 DETECTION_MS is cluster-node-timeout or down-after-milliseconds; all other settings are the defaults. Each kind of holder is
 tried with the tool's default ttl and with the one that docs/configuration.md advises. The primary dies just before a renewal is
 due, which is the worst moment.
+
+The second form restarts a single server under a held lock, and shows whether an earlier and a new client are refused.
 
 The trials run side by side and mostly wait. They use the ports from 21000 on, which must be free.
 """
@@ -43,6 +46,14 @@ def await_that(condition: Callable[[], bool]) -> None:
         time.sleep(0.25)
 
 
+def start_server(stack: ExitStack, port: int, *arguments: str) -> subprocess.Popen[bytes]:
+    process = subprocess.Popen([SERVER, *arguments], stdout=subprocess.DEVNULL)
+    stack.callback(process.wait)
+    stack.callback(process.kill)
+    await_that(lambda: f"process_id:{process.pid}" in cli(port, "info", "server").split())  # not another server on that port
+    return process
+
+
 class Deployment:
     """A deployment has a primary with one replica, and either two more shards or three Sentinels."""
 
@@ -57,12 +68,8 @@ class Deployment:
         folder = Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
         port, bus = next(PORTS), next(PORTS)
         (folder / "conf").write_text(f"bind 127.0.0.1\nport {port}\ndir {folder}\n" + config.replace("BUS", str(bus)))
-        process = subprocess.Popen([SERVER, str(folder / "conf"), *flags], stdout=subprocess.DEVNULL)
-        self.stack.callback(process.wait)
-        self.stack.callback(process.kill)
-        self.processes.append(process)
+        self.processes.append(start_server(self.stack, port, str(folder / "conf"), *flags))
         self.ports.append(port)
-        await_that(lambda: f"process_id:{process.pid}" in cli(port, "info", "server").split())  # not another server on that port
         return port
 
     def start_cluster(self, detection_ms: int) -> str:
@@ -125,7 +132,47 @@ def trial(build: Path, kind: str, detection_ms: int, holders: list[tuple[str, in
     return promotion_s, survived
 
 
+def regranted_after_restart(build: Path, *, snapshot: bool, connected: bool) -> bool:
+    library = ctypes.CDLL(str(build / "lib/libredlatch.so"))
+    holder, contender, port = ctypes.c_void_p(), ctypes.c_void_p(), next(PORTS)
+
+    def acquire(client: ctypes.c_void_p, name: bytes) -> bool:
+        lock = ctypes.c_void_p()
+        status = library.rl_acquire(client, name, ctypes.c_int64(600_000), ctypes.c_int64(3000), ctypes.byref(lock))
+        if status < 0:
+            raise RuntimeError(f"rl_acquire returned {status}")
+        library.rl_lock_free(lock)  # The key stays on the server.
+        return bool(status == 0)
+
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        arguments = ["--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--save", ""]
+        server = start_server(stack, port, *arguments)
+        for client in holder, contender:
+            if library.rl_client_new(f"redis://127.0.0.1:{port}".encode(), None, ctypes.byref(client), None):
+                raise RuntimeError("the client was not created")
+            stack.callback(library.rl_client_free, client)
+        acquire(contender if connected else holder, b"earlier")
+        if snapshot:
+            cli(port, "save")
+        if not acquire(holder, b"job"):
+            raise RuntimeError("the holder did not get the lock")
+        server.kill()
+        server.wait()
+        start_server(stack, port, *arguments)
+        regranted = acquire(contender, b"job")
+    return regranted
+
+
+def compare_restarts(build: Path) -> None:
+    for snapshot, connected in itertools.product((False, True), (True, False)):
+        result = "gets the held lock" if regranted_after_restart(build, snapshot=snapshot, connected=connected) else "is refused"
+        print(f"{'old snapshot' if snapshot else 'no persistence'}: the {'earlier' if connected else 'new'} contender {result}")
+
+
 def main() -> None:
+    if sys.argv[2:] == ["restart"]:
+        compare_restarts(Path(sys.argv[1]).resolve())
+        return
     build, kind, detection_ms, count = Path(sys.argv[1]).resolve(), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
     outage_s = detection_ms / 1000 * (1.5 if kind == "cluster" else 1) + 4
     advised = {"lock": 1.5 * outage_s, "run": 1.6 * outage_s + 8, "elect": 3 * outage_s}
