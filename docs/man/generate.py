@@ -14,6 +14,9 @@ comments, its constants and an index. Within a comment:
   "RL_CODE  text" is a table row;
 * other indented lines are shown verbatim.
 
+The fields of the settings structs are described by their tables in ../api.md, and the EXAMPLE
+sections come from examples.md.
+
 A function without a comment is an error.
 """
 
@@ -47,6 +50,21 @@ NAME_PATTERNS = (
     ("constant", r"(?:#define|enum \{) (RL_(?!API\b|CHECK\b)\w+)"),
     ("constant", r"typedef struct \w+ (\w+);"),
 )
+
+# These calls have the results of another call, so their pages repeat its RETURN VALUE section.
+SAME_RESULTS = {"rl_acquire": "rl_acquire_with", "rl_acquire_renewed": "rl_acquire_with"}
+OR_CLOSED = "or RL_E_CLOSED if the client is being freed."
+# The RETURN VALUE sections that cannot be cut out of a comment.
+RESULTS = {
+    "rl_async_reload_tls": "Returns the same results as rl_client_reload_tls.",
+    "rl_async_set_credentials": f"Returns a result of rl_client_set_credentials, {OR_CLOSED}",
+    "rl_async_update_credentials": f"Returns a result of rl_client_update_credentials, {OR_CLOSED}",
+    "rl_election_role": "Returns a value of enum rl_role.",
+    "rl_lock_lost_reason": "Returns a value of enum rl_lost_reason.",
+    "rl_lock_permit": "Returns the number of the permit, or -1 if the lock is not a permit.",
+    "rl_report_format": "Returns the length of the whole line, even if only a part of it fitted.",
+    "rl_stats_get": "Returns RL_OK, or RL_E_INVALID for NULL, a size of 0 or an index too large.",
+}
 
 
 @dataclass
@@ -138,7 +156,7 @@ def item(tag: str, text: str) -> Iterator[str]:
 
 
 def result_table(text: str) -> Iterator[str]:
-    _, *cells = re.split(r"(?m)(?:^ {1,4}|(?<=\S) {3,})(RL_\w+)(?= {2}|$)", text)
+    _, *cells = re.split(r"(?m)(?:^ {1,4}|(?<=\S) {3,})(RL_\w+(?:, RL_\w+)*)(?= {2}|$)", text)
     for index in range(0, len(cells), 2):
         yield from item(cells[index], cells[index + 1])
 
@@ -163,8 +181,49 @@ def paragraphs(text: str, parameters: list[str]) -> Iterator[str]:
             yield from item(cells[index], cells[index + 1])
 
 
-def members(declaration: Declaration) -> Iterator[str]:
-    """List the fields of a struct or the values of an enum, with their comments."""
+def read_fields(reference: str) -> dict[str, dict[str, str]]:
+    """The text of each field, by struct, from the tables of settings in the API reference."""
+    reference = re.sub(r"\[([^]]*)\]\((\w+\.md)[^)]*\)", r"\1 (see \2)", reference)
+    reference = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", reference)
+    reference = re.sub(r"`|\*\*", "", reference).replace("\N{MULTIPLICATION SIGN}", "*")
+    structs: dict[str, dict[str, str]] = {}
+    for struct, body in re.findall(r"(?ms)^### (rl_\w+)$(.*?)(?=^#)", reference):
+        rows = re.findall(r"(?m)^\| ([a-z].*) \| (.*) \| (.*) \|(.*)\|$", body)
+        for names, meaning, default, limits in rows:
+            text = meaning + (" Required." if default == "required" else f" Default: {default}.")
+            if limits.strip():
+                text += f" Range: {limits.strip()}."
+            first, *others = names.split(", ")
+            fields = structs.setdefault(struct, {})
+            fields.update({first: text, **dict.fromkeys(others, f"See {first}.")})
+    return structs
+
+
+def read_examples(text: str) -> dict[str, str]:
+    """The example of each function that has one."""
+    examples = re.findall(r"(?s)\n## ([\w ]+)\n+```c\n(.*?)```", text)
+    return {name: code for names, code in examples for name in names.split()}
+
+
+def field_text(member: str, comment: str, fields: dict[str, str]) -> str:
+    """Prefer the reference's text, and add the lifetime and version that only the comment gives."""
+    name = re.search(r"\w+(?=\)|\s*$)", member)
+    if not name or name[0] not in fields:
+        return comment
+    notes = re.findall(r"[Cc]opied(?=\.|$)|Borrowed for the call|Since \d+\.\d+", one_line(comment))
+    return " ".join([fields[name[0]], *(f"{note.capitalize()}." for note in notes)])
+
+
+def split_results(comment: str, *, within_line: bool = False) -> list[str]:
+    """Split a comment into its description and, if it has them, its results."""
+    parts = re.split(r"(?m)^(?=Returns\b)", comment, maxsplit=1)
+    if len(parts) == 1 and within_line:
+        return re.split(r"(?<=\. )(?=Returns\b)", comment, maxsplit=1)
+    return parts
+
+
+def members(declaration: Declaration, fields: dict[str, str]) -> Iterator[str]:
+    """List the fields of a struct or the values of an enum, with their descriptions."""
     source = declaration.source
     body = source[source.index("{") + 1 : source.rindex("}")]
     end = "," if source.startswith("enum") else ";"
@@ -177,7 +236,7 @@ def members(declaration: Declaration) -> Iterator[str]:
             yield ".PP"
             yield from prose(above)
         if member:
-            yield from item(one_line(member).replace("* ", "*"), text)
+            yield from item(one_line(member).replace("* ", "*"), field_text(member, text, fields))
         above = comment_text(comment)
 
 
@@ -221,7 +280,9 @@ class Manual:
     version: str
     date: str
     directory: Path
-    known: set[str]  # every name that has a page
+    comments: dict[str, str]  # of every name that has a page
+    fields: dict[str, dict[str, str]]
+    examples: dict[str, str]
     parts: set[str]  # the headers that programs get by including redlatch.h
 
     def include_line(self, header: str) -> str:
@@ -241,6 +302,13 @@ class Manual:
         for name in names[1:]:
             (self.directory / f"{name}.3").write_text(f".so man3/{names[0]}.3\n", encoding="utf-8")
 
+    def supplied_results(self, name: str) -> list[str]:
+        """The RETURN VALUE section of a page whose comments have none."""
+        if name in SAME_RESULTS:
+            results = split_results(self.comments[SAME_RESULTS[name]])[1]
+            return list(paragraphs(results.replace('" below', '" in redlatch.h(3)'), []))
+        return prose(RESULTS.get(name, ""))
+
     def write_page(self, header: str, page: list[Block]) -> None:
         synopsis = [".nf", self.include_line(header)]
         description: list[str] = []
@@ -250,7 +318,7 @@ class Manual:
             prototypes = "\n".join(map(prototype, block.named()))
             synopsis += [".PP", *map(escape, prototypes.splitlines())]
             parameters = re.findall(r"(\w+)(?:\[\])?[,()]", prototypes)
-            before, *after = re.split(r"(?m)^(?=Returns\b)", block.comment, maxsplit=1)
+            before, *after = split_results(block.comment, within_line=len(page) == 1)
             heading = [f".SS {block.named()[0].name}"] if len(page) > 1 else []
             if before:
                 description += [*heading, *paragraphs(before, parameters)]
@@ -261,11 +329,12 @@ class Manual:
                 if "{" in without_comments(declaration.source):
                     if len(block.named()) > 1:
                         description.append(f".SS {declaration.name}")
-                    description += members(declaration)
+                    description += members(declaration, self.fields.get(declaration.name, {}))
             text += " ".join([block.comment, *(d.source for d in block.named()), ""])
         declarations = [d for block in page for d in block.named()]
         names = [d.name for d in declarations]
-        mentioned = self.known.intersection(re.findall(r"\w+", text)).difference(names)
+        example = next((self.examples[name] for name in names if name in self.examples), "")
+        mentioned = set(self.comments).intersection(re.findall(r"\w+", text)).difference(names)
         if declarations[0].kind == "function":
             purpose = summary(page[0].comment)
         else:
@@ -273,7 +342,8 @@ class Manual:
         body = [
             *section("SYNOPSIS", [*synopsis, ".fi"]),
             *section("DESCRIPTION", description),
-            *section("RETURN VALUE", results),
+            *section("RETURN VALUE", results or self.supplied_results(names[0])),
+            *section("EXAMPLE", list(verbatim(example)) if example else []),
         ]
         self.write(names, purpose, body, [*sorted(mentioned), header])
 
@@ -318,10 +388,13 @@ def main() -> None:
     texts = {Path(p).name: Path(p).read_text(encoding="utf-8") for p in paths}
     headers = {name: parse(text) for name, text in texts.items()}
     parts = set(re.findall(r'#include "(.*)"', texts.get("redlatch.h", "")))
-    known = {d.name for blocks in headers.values() for block in blocks for d in block.named()}
+    comments = {d.name: b.comment for blocks in headers.values() for b in blocks for d in b.named()}
+    here = Path(__file__).resolve().parent
+    fields = read_fields((here.parent / "api.md").read_text(encoding="utf-8"))
+    examples = read_examples((here / "examples.md").read_text(encoding="utf-8"))
     changed = os.environ.get("SOURCE_DATE_EPOCH") or max(Path(p).stat().st_mtime for p in paths)
     date = time.strftime("%Y-%m-%d", time.gmtime(float(changed)))
-    manual = Manual(version, date, Path(directory), known, parts)
+    manual = Manual(version, date, Path(directory), comments, fields, examples, parts)
     manual.directory.mkdir(parents=True, exist_ok=True)
     remove_generated(manual.directory)  # a removed function leaves no page behind
     for header, blocks in headers.items():

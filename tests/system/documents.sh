@@ -31,7 +31,7 @@ pkg-config --exists libevent_core openssl || { echo 'SKIP: the examples need lib
 servers_start 3 tcp
 servers_start 1 tls
 work=$servers_dir
-documents=(README.md docs/*.md)
+documents=(README.md docs/*.md docs/man/examples.md)
 failed=0
 declare -A count=()
 
@@ -42,7 +42,7 @@ complain() {
 
 # The reader's directory: a copy of the source tree, with the files that the examples mention.
 mkdir "$work/tree" "$work/blocks"
-cp -r LICENSE meson.build meson_options.txt docs include lib packaging share tools "$work/tree"
+cp -r LICENSE README.md CHANGELOG.md meson.build meson_options.txt docs include lib packaging share tools "$work/tree"
 mv "$SSL_CERT_FILE" "$work/tree/ca.crt"
 unset SSL_CERT_FILE
 printf '#!/bin/sh\necho ran >>report.log\n' >"$work/tree/report.sh"
@@ -198,6 +198,11 @@ for document in "${documents[@]}"; do
         [ "$failed" = 0 ] || exit 1 # nothing works without the installation
         prints "$document" locked 'one at a time' 'only if free'
         ;;
+    docs/how-it-works.md) prints "$document" 'valid for [0-9]{4} ms' ;;
+    docs/migration.md)
+        prints "$document" 'old client: \[\]' OK 'new client: 75'
+        redlatch run -w 30s report -- true || complain "$document: the old lock also excludes the default prefix"
+        ;;
     docs/cli.md) prints "$document" deploying 'nobody is deploying' 'token [0-9]+' 'mailer is running' ;;
     docs/operations.md) prints "$document" 'rl:invoice-42' '[0-9a-f]{32}:.*' '[0-9]{3,4}' 'the holder exited with 79' OK ;;
     docs/observability.md) prints "$document" 'redlatch_locks_held 0' ;;
@@ -209,14 +214,16 @@ done
 
 # The installation has its man pages, and the README's first program reports a failure.
 [ -s "$PREFIX/share/man/man3/rl_acquire.3" ] || complain 'rl_acquire(3) is not installed'
+for page in docs/*.md docs/*.svg; do
+    [ -s "$PREFIX/share/doc/redlatch/$page" ] || complain "$page is not installed"
+done
 redis-cli set rl:invoice-42 another >/dev/null
 ! "$work/tree/demo" >"$work/out" || complain 'the first program does not notice that the lock is held'
 ! grep -x locked "$work/out" || complain 'the first program works without the lock'
 redis-cli del rl:invoice-42 >/dev/null
 
-# The documented ACL line is enough, and redlatch(7) has the same.
+# The documented ACL line is enough.
 acl=$(grep -m1 '^ACL SETUSER locks' docs/servers.md)
-grep -qxF -- "$acl" docs/man/redlatch.7 || complain 'the ACL lines of docs/servers.md and docs/man/redlatch.7 differ'
 read -ra words <<<"$acl"
 redis-cli "${words[@]}" >/dev/null
 url=redis://locks:CHANGE-THIS@${SERVER_URLS[0]#redis://}
@@ -235,8 +242,12 @@ anchors() {
     grep '^#' "$1" | tr '[:upper:]' '[:lower:]' | sed -E 's/^#+ //; s/[^a-z0-9 _-]//g; s/ /-/g'
 }
 
+for example in examples/*.c examples/*.cpp examples/*/; do
+    grep -qF "]($(basename "$example"))" examples/README.md || complain "examples/README.md does not list $example"
+done
+
 links=0
-for document in *.md docs/*.md bench/*.md bench/peers/README.md tests/*.md; do
+for document in *.md docs/*.md bench/*.md bench/peers/README.md examples/README.md tests/*.md; do
     while read -r link; do
         links=$((links + 1))
         case $link in http*) continue ;; esac

@@ -46,12 +46,28 @@ cat "${generated[@]}" | plain | sed -n '/^\.SH SYNOPSIS/,/^\.SH /p' | grep -v '^
 diff "$work/declared" "$work/shown" || complain 'the prototypes in the headers (<) and in the pages (>) differ'
 
 # Each line of a comment in the headers is in the pages, compared by letters and digits alone. "Returns" may become a heading.
+# The fields of the settings are left out, since their text comes from api.md.
 grep -hv '^\.' "${generated[@]}" | plain | sed 's/Returns//g' | tr -cd '[:alnum:]' >"$work/text"
-sed -nE '/SPDX|\/\* ----/d; s|^/\* redlatch[a-z_]*\.h - .|/* |; s|^ \* ||p; t; s|.*/\* ||p' include/redlatch*.h |
+sed -E '/^typedef struct rl_(request|options|tls|election_options) \{/,/^\}/d' include/redlatch*.h |
+    sed -nE '/SPDX|\/\* ----/d; s|^/\* redlatch[a-z_]*\.h - .|/* |; s|^ \* ||p; t; s|.*/\* ||p' |
     sed 's/Returns//g' | tr -cd '[:alnum:]\n' | grep . >"$work/lines"
 awk 'NR == 1 { text = $0; next } !index(text, $0)' <(cat "$work/text" && echo) "$work/lines" >"$work/lost"
 [ "$(wc -l <"$work/lines")" -ge 500 ] || complain 'too few comments found in the headers'
 ! grep . "$work/lost" || complain 'these lines of the headers are in no page'
+
+# Settings have the text of api.md, calls that return int name their results, and the ten main calls have an example.
+for text in 'The shortest pause between two attempts' 'Renews the lease in the background' 'The CAs to trust' 'A value to proclaim on each win'; do
+    grep -qF "${text// /}" "$work/text" || complain "no page says: $text"
+done
+for page in "${generated[@]}"; do
+    ! grep -q '^int rl_' "$page" || grep -q '^\.SH RETURN VALUE' "$page" || complain "${page##*/} has no RETURN VALUE"
+done
+mapfile -t main_calls < <(sed -nE '/^## The ten/,/^## /s/^\| .(rl_[a-z_]+).*/\1/p' docs/api.md)
+[ "${#main_calls[@]}" = 10 ] || complain 'api.md does not list ten main calls'
+for name in "${main_calls[@]}"; do
+    target=$(sed -n 's/^\.so //p' "$work/man3/$name.3")
+    grep -qF "$name(" <(sed -n '/^\.SH EXAMPLE/,$p' "$work/${target:-man3/$name.3}") || complain "$name has no example"
+done
 
 # The names that redlatch(1) and redlatch(7) use exist.
 grep -ohE '\b(rl_[a-z0-9_]+|RL_[A-Z0-9_]+)' docs/man/*.[17] | sort -u >"$work/names"
