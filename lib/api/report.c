@@ -193,7 +193,8 @@ RLI_HOT void rli_report_fill(rl_report *report, const struct rli_url *urls, cons
         report->nodes[i].waiting = results[i].waiting;
         report->nodes[i].hint = results[i].hint;
         report->nodes[i].cause[0] = '\0';
-        bool slow = results[i].hint == RL_HINT_TIMEOUT && strncmp(report->nodes[i].text, RLI_IS_SLOW, strlen(RLI_IS_SLOW)) == 0;
+        bool slow =
+            results[i].hint == RL_HINT_TIMEOUT && strncmp(report->nodes[i].text, RLI_SLOW_TIMEOUT, strlen(RLI_SLOW_TIMEOUT)) == 0;
 
         if (results[i].step || results[i].sys_errno || slow)
             rli_describe_failure(results[i].step, results[i].sys_errno, report->nodes[i].text, strlen(report->nodes[i].text),

@@ -86,8 +86,11 @@ static bool warn(const struct rli_voter *voter, const struct rli_node *node, str
                  length ? "; " : "", (int)(timeout_us / 1000), trips, (int)(trips * result->rtt_us / 1000));
     if (result->outcome == RL_NODE_YES && *text)
         rli_result_say(result, text, voter->url);
-    if (result->sys_errno == ETIMEDOUT && !result->text) {
-        snprintf(text, sizeof text, "timed out: node_timeout_ms is %d", (int)(timeout_us / 1000));
+    bool slow = result->text && strncmp(result->text, RLI_SLOW_TIMEOUT, strlen(RLI_SLOW_TIMEOUT)) == 0;
+
+    if (result->sys_errno == ETIMEDOUT && (!result->text || slow)) {
+        snprintf(text, sizeof text, "timed out: node_timeout_ms is %d%s%s", (int)(timeout_us / 1000), slow ? "; " : "",
+                 slow ? strstr(result->text, RLI_IS_SLOW) : "");
         rli_result_say(result, text, voter->url);
     }
     result->grace_elapsed = rli_node_grace_elapsed(node, rli_now());

@@ -16,11 +16,6 @@ static rl_lock *lock_of(struct rli_timer *timer)
     return (rl_lock *)(void *)((char *)timer - offsetof(rl_lock, timer));
 }
 
-static struct rli_pool *pool_of(const struct rli_keep *keep)
-{
-    return &keep->rounds->voters->servers->pool;
-}
-
 /* When its holder must stop unless it is renewed. One that is stopping already has until the end of the lease. */
 static rli_instant stop_time(const struct rli_keep *keep, const rl_lock *lock, rli_instant now)
 {
@@ -177,7 +172,7 @@ static void has_failed(struct rli_keep *keep, rl_lock *lock, bool failing, rli_i
         return;
     lock->failing = failing;
     if (!failing)
-        pool_of(keep)->stop_at = 0;
+        rli_voters_set_stop_time(keep->rounds->voters, 0);
     keep->env->counts.jeopardies += failing;
     (void)rli_note(lock, failing ? RL_LOG_JEOPARDY : RL_LOG_RECOVERED, now);
     RLI_PROBE(jeopardy, rli_lock_key(lock), (int)failing, rli_until(rli_lock_valid_until(lock), now), 0);
@@ -192,9 +187,9 @@ static void fail(struct rli_keep *keep, rl_lock *lock, rli_instant now)
 
 void rli_keep_note_failure(struct rli_keep *keep, const rl_lock *lock, rli_instant now)
 {
-    struct rli_pool *pool = pool_of(keep);
+    rli_instant earliest = rli_voters_stop_time(keep->rounds->voters);
 
-    pool->stop_at = rli_min(pool->stop_at > now ? pool->stop_at : RLI_NEVER, stop_time(keep, lock, now));
+    rli_voters_set_stop_time(keep->rounds->voters, rli_min(earliest > now ? earliest : RLI_NEVER, stop_time(keep, lock, now)));
 }
 
 RLI_COLD static void fail_try(struct rli_keep *keep, rl_lock *lock, bool timed_out, rli_instant now)
@@ -240,8 +235,8 @@ void rli_keep_look(struct rli_keep *keep, rl_lock *lock, rli_instant now)
     case RLI_LOCK_UNCHANGED:
         break;
     case RLI_LOCK_CHANGED:
-        if (pool_of(keep)->stop_at == before && rli_lock_valid_until(lock) > before) /* It was extended after all. */
-            pool_of(keep)->stop_at = 0;
+        if (rli_voters_stop_time(keep->rounds->voters) == before && rli_lock_valid_until(lock) > before && !lock->failing)
+            rli_voters_set_stop_time(keep->rounds->voters, 0); /* A failed extension has been made up for. */
         changed(keep, lock, now);
         if (lock->elected && rli_lock_valid_until(lock) < before) /* a longer lease only makes its timer early */
             wake_election(keep, lock);
@@ -507,7 +502,7 @@ RLI_COLD static void restore(struct rli_keep *keep, uint32_t node, rli_instant n
 
 bool rli_keep_needs_connections(const struct rli_keep *keep)
 {
-    return keep->timers.count && (keep->env->trust || pool_of(keep)->stop_at);
+    return keep->timers.count && (keep->env->trust || rli_voters_stop_time(keep->rounds->voters));
 }
 
 rli_instant rli_keep_reconnect_at(const struct rli_keep *keep)
@@ -688,7 +683,7 @@ RLI_HOT void rli_keep_vote(struct rli_keep *keep, struct rli_round *round, uint3
 
 bool rli_keep_attends(const struct rli_keep *keep, rli_instant now)
 {
-    return (keep->rounds->open_kept || now < pool_of(keep)->stop_at) && now < keep->attend_until;
+    return (keep->rounds->open_kept || now < rli_voters_stop_time(keep->rounds->voters)) && now < keep->attend_until;
 }
 
 void rli_keep_free(struct rli_keep *keep)

@@ -670,7 +670,7 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
 
     rli_voters_find_needed(rounds->voters, now);
     if (round->kind != RLI_RENEW)
-        rounds->voters->servers->pool.last_request = now;
+        rli_voters_note_request(rounds->voters, now);
     for (uint32_t i = 0; i < rounds->env->terms.nodes; i++) {
         if (!(mask & rli_bit(i)))
             continue;

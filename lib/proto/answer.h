@@ -91,7 +91,8 @@ struct rli_failure {
     char words[RLI_MAX_WORDS];
 };
 
-#define RLI_IS_SLOW "timed out: the server is slow"
+#define RLI_IS_SLOW "the server is slow"
+#define RLI_SLOW_TIMEOUT "timed out: " RLI_IS_SLOW
 
 void rli_failure_note(struct rli_failure *failure, int outcome, int sys_errno, const char *words, size_t words_len);
 RLI_COLD struct rli_answer rli_failure_answer(const struct rli_failure *failure); /* its text points into the failure */

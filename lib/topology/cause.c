@@ -181,8 +181,8 @@ static void explain_delay(const struct rli_node *node, struct rli_failure *ret)
     rli_span silence = node->state >= RLI_NODE_GREETING ? rli_until(now, rli_node_silent_since(node)) : 0;
     bool answers = peak && silence < 2 * peak;
     int length = snprintf(ret->words, sizeof ret->words,
-                          answers ? RLI_IS_SLOW ", and has lately taken %lld ms to answer"
-                                  : RLI_IS_SLOW " or hangs, and has not answered within %lld ms",
+                          answers ? RLI_SLOW_TIMEOUT ", and has lately taken %lld ms to answer"
+                                  : RLI_SLOW_TIMEOUT " or hangs, and has not answered within %lld ms",
                           (long long)((answers   ? peak
                                        : silence ? silence
                                                  : node->env->terms.node_timeout) /
