@@ -225,6 +225,8 @@ RLI_COLD static void greeted(struct rli_node *node, const struct rli_reply *repl
     }
     switch (rli_greeting_answered(&conn->greeting, reply, &conn->self, &node->failure)) {
     case RLI_GREETED_SO_FAR:
+        if (node->latency.peak) /* A busy server answers the handshake in parts, and may just have shown how slow it is. */
+            node->expires = node->address_expires = rli_max(node->expires, rli_add(node->step_begun, rli_node_timeout(node, now)));
         break;
     case RLI_GREETED_WHOLLY:
         end_handshake(node, now);
@@ -567,6 +569,12 @@ bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now)
     return rli_node_load(node) >= 2 * RLI_MIN_WINDOW && rli_node_load(node) >= 2 * rli_flow_window(&node->conn.flow, now);
 }
 
+RLI_COLD bool rli_node_would_miss(const struct rli_node *node, rli_instant deadline, rli_instant now)
+{
+    return node->latency.peak && node->owed.first &&
+           rli_until(now, node->owed.first->sent) > rli_max(rli_until(deadline, now), node->env->terms.node_timeout);
+}
+
 bool rli_node_out_of_reach(const struct rli_node *node, rli_instant now)
 {
     return is_late(node, now) || (node->state != RLI_NODE_READY && node->backoff);
@@ -624,7 +632,8 @@ RLI_COLD static rli_instant replaced_at(const struct rli_node *node)
 {
     rli_span timeout = node->env->terms.node_timeout;
     rli_instant since = rli_node_silent_since(node), by_lease = rli_silence_deadline(since, node->pool->stop_at, 2 * timeout);
-    rli_instant at = rli_add(rli_max(node->owed.first->deadline, silent_at(node)), timeout + node->backoff);
+    rli_instant at =
+        rli_add(rli_max(node->owed.first->deadline, rli_add(since, rli_node_timeout(node, since))), timeout + node->backoff);
 
     if (!node->conn.greeting.count && !node->conn.useful) /* Its first request stands in for the handshake. */
         at = rli_max(at, rli_add(since, rli_node_retry_timeout(node)));

@@ -53,7 +53,7 @@ struct rli_round {
     int64_t record;              /* RLI_DESIGNATE */
     uint32_t native;             /* RLI_RELEASE: nodes that may get it without the script (S6.6) */
     uint32_t open;               /* requests without an answer yet */
-    uint32_t skips;              /* nodes that are not asked, because they owe the answer to an earlier release (FC3) */
+    uint32_t skips;              /* nodes that are not asked, because they are behind with their answers (FC3) */
     uint32_t no_memory;          /* nodes for whose request there was none */
     bool whole_script;           /* EVAL from the start */
     bool debt;                   /* a release that a node was still owed ... */

@@ -4,6 +4,7 @@
  * the client is freed; a retired one is used again for another server. */
 #include "topology/topology.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -60,6 +61,8 @@ static void consult_shards(const struct rli_servers *servers, bool acquires, rli
 {
     for (uint32_t i = 0; i < servers->count; i++) {
         struct rli_node *node = servers->nodes[i];
+        if (!node->role && servers->env->latency.peak && node->failure.sys_errno == ETIMEDOUT && node->backoff < hopeless_backoff)
+            rli_node_call(node, now); /* It may be just as slow as the one that has answered. */
         if (node->role != RLI_ROLE_PRIMARY || !node->keeps_locks || node->trust.bare)
             continue;
         if (node->backoff < hopeless_backoff)

@@ -184,15 +184,19 @@ static void check_budget(int64_t delay_ms)
 
 static void slow_servers(void)
 {
-    int64_t delay_ms = between(50, one_in(4) ? 3000 : 1000);
+    int64_t delay_ms = between(50, one_in(4) ? 2400 : 1000); /* Two round trips must fit into the longest timeout. */
 
     if (one_in(2)) {
         start_holding();
+        if (one_in(2)) { /* The client first learns a delay that turns out to be too short. */
+            slow_down(between(130, 400));
+            run_for(5000);
+        }
         slow_down(between(150, nature.topologies ? 1000 : 1500));
         must_keep_holding();
         return;
     }
-    bool used = one_in(2), grace = !used && nature.topologies && delay_ms >= 700; /* T10 */
+    bool used = one_in(2), grace = !used && delay_ms >= (nature.topologies ? 700 : 1500); /* They may not be found new in time. */
 
     if (used)
         use_servers();

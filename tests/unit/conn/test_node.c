@@ -594,7 +594,7 @@ static void a_needed_node_is_given_up_soon(void **state)
     ask(RLI_EXTEND, "b", 250 * MS);
     fake.now += 400 * MS;
     receive(":1\r\n");
-    expect_tick_in((2 * 400 + 250) * MS); /* S11.9 */
+    expect_tick_in((4 * 400 + 250) * MS); /* S11.9 */
     expect_state(RLI_NODE_OFF);
     end();
 }
@@ -684,7 +684,7 @@ static void only_an_answer_in_time_ends_the_back_off(void **state)
         receive(":1\r\n");
         assert_int_equal(alone.env.late_answers, late);
         ask(RLI_EXTEND, "b", 250 * MS);
-        expect_tick_in(2 * (250 * MS - !late) + (late ? 650 : 250) * MS); /* Twice its delay comes first (S11.9). */
+        expect_tick_in(4 * (250 * MS - !late) + (late ? 650 : 250) * MS); /* The adaptive timeout comes first (S11.9). */
         expect_state(RLI_NODE_OFF);
         end();
     }

@@ -102,6 +102,27 @@ static void an_unread_reply_is_not_slow(void **state)
     end();
 }
 
+/* Over TLS, a busy server reads one record in each turn of its loop. Futile try-locks would pile up in front of the renewals. */
+static void a_try_lock_does_not_queue_behind_late_requests(void **state)
+{
+    (void)state;
+    begin_slow(1, 1);
+    set_mute(1, true);
+    struct rli_op *first = start_acquire("a", TTL, 0);
+
+    pass(300 * MS);
+    assert_int_equal(take(first, NULL), RL_E_NO_QUORUM);
+    assert_int_equal(take(start_acquire("b", TTL, 0), NULL), RL_E_NO_QUORUM);
+    struct rli_op *waiting = start_acquire("c", TTL, 20000);
+    rl_lock *lock = NULL;
+
+    set_mute(1, false);
+    pass(0);
+    assert_int_equal(take(waiting, &lock), RL_OK);
+    assert_int_equal(let_go(lock), RL_OK);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -109,6 +130,7 @@ int main(void)
         cmocka_unit_test(the_timeout_falls_back),
         cmocka_unit_test(an_attempt_keeps_to_its_wait_and_its_budget),
         cmocka_unit_test(a_chosen_node_timeout_limits_locks_without_renewal),
+        cmocka_unit_test(a_try_lock_does_not_queue_behind_late_requests),
         cmocka_unit_test(an_unread_reply_is_not_slow),
     };
     return cmocka_run_group_tests_name("slow", tests, NULL, NULL);
