@@ -172,7 +172,7 @@ typedef struct rl_options {
                                    with other Redlock clients; copied */
     const char *client_name;    /* "redlatch"; shown by CLIENT LIST; printable ASCII without spaces, at most 64; copied */
     int64_t node_timeout_ms;    /* 250; 1 .. 600000; for one node to be looked up, connected to and to answer one request.
-                                   Waits, renewals and elections give a slow node longer, also if this is set: see rl_acquire_with */
+                                   Waits, renewals and elections can give a slow node longer; rl_acquire_with has the limits */
     int64_t cleanup_timeout_ms; /* 250; 0 .. 600000; extra time to undo a failed attempt */
     int64_t retry_min_ms;       /* 5; 1 .. retry_max; a pause between attempts is uniform in [min, bound], */
     int64_t retry_max_ms;       /* 200; .. 600000; where bound doubles from 20 up to max; never beyond the holder's lease.

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* An nginx module: a location serves one request at a time, across all workers and machines. See nginx.conf and the Makefile.
+ * It reads the whole body before it locks, even with proxy_request_buffering off.
  *
  * The lock ends with nginx's request, which can be before the backend has finished. If a client leaves during a streamed answer, or
  * the backend times out, nginx drops the backend's connection even with proxy_ignore_client_abort, and the next request enters.
