@@ -569,10 +569,9 @@ bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now)
     return rli_node_load(node) >= 2 * RLI_MIN_WINDOW && rli_node_load(node) >= 2 * rli_flow_window(&node->conn.flow, now);
 }
 
-RLI_COLD bool rli_node_would_miss(const struct rli_node *node, rli_instant deadline, rli_instant now)
+RLI_COLD bool rli_node_is_behind(const struct rli_node *node, rli_instant now)
 {
-    return node->latency.peak && node->owed.first &&
-           rli_until(now, node->owed.first->sent) > rli_max(rli_until(deadline, now), node->env->terms.node_timeout);
+    return node->latency.peak && node->owed.first && rli_until(now, node->owed.first->sent) > node->env->terms.node_timeout;
 }
 
 bool rli_node_out_of_reach(const struct rli_node *node, rli_instant now)

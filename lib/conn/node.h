@@ -44,8 +44,8 @@ bool rli_node_is_congested(const struct rli_node *node, rli_instant now);
 bool rli_node_is_stalled(const struct rli_node *node, rli_instant now);
 /* Is the node so far behind that it is left out of attempts that a quorum of others has room for? */
 bool rli_node_is_overloaded(const struct rli_node *node, rli_instant now);
-/* Is the server slow, and has an earlier request already waited longer than one with this deadline could? */
-bool rli_node_would_miss(const struct rli_node *node, rli_instant deadline, rli_instant now);
+/* Is the server slow, and has a request been waiting for more than a node timeout? */
+bool rli_node_is_behind(const struct rli_node *node, rli_instant now);
 
 /* A majority has named the server of a provisional node, whose handshake may now end. */
 void rli_node_confirm(struct rli_node *node, rli_instant now);

@@ -676,8 +676,6 @@ RLI_HOT uint32_t rli_round_put(struct rli_round *round, uint32_t mask, rli_insta
             continue;
         rli_voter_refresh(&rounds->voters[i], false, now);
         round->requests[i].route = new_route(round, i);
-        if (rounds->env->latency.peak && weight_of(round) && rli_node_would_miss(round->requests[i].route, deadline, now))
-            round->skips |= rli_bit(i); /* It would only delay the renewals behind it (FC3). */
         if (!refuses(round, i, now, &why)) {
             struct rli_request *request = open_request(round, i, &common);
             if (looks_first(round, request->route))
