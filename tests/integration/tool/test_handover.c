@@ -280,6 +280,13 @@ static void over_tls(void **state)
     ts_failover(d, primary);
     expect_skipped();
 
+    bool finds_plain_port = strtod(ts_info(server, "redis_version"), NULL) > 7.1;
+
+    cluster(.replicas = 1, .tls_cert = cert, .tls_key = key, .tls_ca = ca);
+    ts_ok(primary, "CONFIG SET tls-replication no");
+    own_handover("--from", address_of(primary));
+    expect_output(finds_plain_port ? 0 : 78, finds_plain_port ? "nothing was lost" : "set tls-replication");
+
     sentinel(.replicas = 1, .tls_cert = cert, .tls_key = key, .tls_ca = ca);
     own_handover("--check");
     expect_output(0, "would work");

@@ -33,13 +33,24 @@ static bool rejects(struct shard *shard, const struct rli_primary *successor, co
     return accepted ? !may_synchronize(shard, successor, name) : shard->last.refused && shard->m.status == RL_E_AUTH;
 }
 
+/* Before Redis 7.2, a cluster's replica uses the port that its primary announces, whatever its own tls-replication says. */
+static bool uses_announced_port(struct shard *shard)
+{
+    return !shard_has_sentinels(shard) && ask_primary(shard, "INFO", "server") &&
+           (shard_shows(shard, "redis_version", "6.") || shard_shows(shard, "redis_version", "7.0."));
+}
+
 static void check_successor(struct shard *shard, const struct rli_primary *successor, const char *user, const char *password,
                             bool tls)
 {
+    bool by_cluster_port = !tls && uses_announced_port(shard);
+
     (void)ask(shard, RLI_TO_MEMBER, successor, "CONFIG", "GET", "*");
     const char *certificate_field = setting(shard, "tls-auth-clients-user");
     bool by_certificate = tls && !*password && *certificate_field && strcmp(certificate_field, "off") != 0;
-    bool announces_tls = shard_has_sentinels(shard) && shard->m.url->tls && strcmp(setting(shard, "tls-replication"), "yes") == 0;
+    bool announces_tls =
+        by_cluster_port ? strcmp(setting(shard, "tls-cluster"), "yes") == 0
+                        : shard_has_sentinels(shard) && shard->m.url->tls && strcmp(setting(shard, "tls-replication"), "yes") == 0;
 
     if (!tls && (announces_tls || number_of(shard, "port", 0) == 0))
         shard_object(shard, EXIT_CONFIG, "%s could not replicate %s, which needs TLS; set tls-replication to yes on the primary",

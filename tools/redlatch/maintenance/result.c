@@ -39,11 +39,11 @@ static bool follows_successor(struct shard *shard)
 /* Only the successor shows that a replica is waiting for its snapshot. */
 static bool is_connected(struct shard *shard)
 {
-    char waiting[48];
+    char waiting[ADDRESS_TEXT + 48];
 
     if (!ask_primary(shard, "INFO", "replication"))
         return false;
-    snprintf(waiting, sizeof waiting, ",port=%u,state=wait_bgsave", shard_primary(shard)->port);
+    snprintf(waiting, sizeof waiting, "ip=%s,port=%u,state=wait_bgsave", shard_primary(shard)->host, shard_primary(shard)->port);
     return shard_shows(shard, "master_link_status", "up") || shard_shows(shard, "master_sync_in_progress", "1") ||
            (ask(shard, RLI_TO_MEMBER, &shard->successor, "INFO", "replication") && strstr(shard->last.texts, waiting)) ||
            shard_fail(shard, RL_BUSY, "see its log, and check its masterauth, masteruser and tls-replication");
@@ -55,20 +55,31 @@ static bool is_unpaused(struct shard *shard)
     return ask_primary(shard, "EVAL", "return 1", "0") || shard->last.refused;
 }
 
+static bool eventually(struct shard *shard, bool (*check)(struct shard *))
+{
+    for (int64_t until = now_ms() + (shard->incomplete ? 0 : PATIENCE_MS); !check(shard); shard_sleep_ms(50))
+        if (shard->m.status == RL_E_AUTH || now_ms() >= until)
+            return false;
+    return true;
+}
+
+static void complain(struct shard *shard, const struct rli_primary *server, const char *complaint)
+{
+    if (shard->m.status == RL_E_AUTH) {
+        shard_unchecked(shard, "the result of the failover");
+        return;
+    }
+    say("warning: %s %s: %s", name_of(server), complaint, shard->m.why);
+    shard->incomplete = true;
+}
+
 static bool expect(struct shard *shard, bool (*check)(struct shard *), const struct rli_primary *server, const char *complaint)
 {
-    for (int64_t until = now_ms() + (shard->incomplete ? 0 : PATIENCE_MS); !check(shard); shard_sleep_ms(50)) {
-        if (shard->m.status == RL_E_AUTH) {
-            shard_unchecked(shard, "the result of the failover");
-            return false;
-        }
-        if (now_ms() >= until) {
-            say("warning: %s %s: %s", name_of(server), complaint, shard->m.why);
-            shard->incomplete = true;
-            return false;
-        }
-    }
-    return true;
+    bool holds = eventually(shard, check);
+
+    if (!holds)
+        complain(shard, server, complaint);
+    return holds;
 }
 
 /* No command reads the file, so only a rewrite shows that it has the role. A cluster's nodes save theirs by themselves. */
@@ -76,6 +87,10 @@ static void save_role(struct shard *shard, const struct rli_primary *server, con
 {
     if (!shard_has_sentinels(shard) || ask(shard, RLI_TO_MEMBER, server, "CONFIG", "REWRITE"))
         return;
+    if (strstr(shard->m.why, "during loading")) { /* Redis 6.2 */
+        shard_unchecked(shard, "whether the old primary has saved its role");
+        return;
+    }
     bool is_by_design = shard->m.status == RL_E_AUTH || strstr(shard->m.why, "without a config file");
     say("%s%s may restart as a %s, since CONFIG REWRITE has failed: %s", is_by_design ? "" : "warning: ", name_of(server), old_role,
         shard->m.why);
@@ -102,7 +117,12 @@ static void check_old_primary(struct shard *shard)
         expect(shard, is_unpaused, old, "is still paused, or does not answer");
     else if (!is_unpaused(shard))
         say("warning: %s is still paused, and the tool may not send it CLIENT UNPAUSE", name_of(old));
-    expect(shard, is_connected, old, "is neither connected to the new primary nor synchronizing");
+    if (eventually(shard, is_connected))
+        return;
+    if (strstr(shard->last.texts, "state=wait_bgsave")) /* The successor may know the old primary by another address. */
+        say("warning: %s is not connected to the new primary yet, which has a replica waiting for a snapshot", name_of(old));
+    else
+        complain(shard, old, "is neither connected to the new primary nor synchronizing");
 }
 
 static bool successor_is_promoted(struct shard *shard)
