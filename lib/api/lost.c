@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* lost.c - how the holder of a lock learns that it is over, stops its renewal or frees its handle. For the blocking front there is a
  * descriptor, set to the end of the validity: it tells the truth whatever the threads of the library are doing. */
-#include "api/blocking.h"
 #include "api/last_error.h"
 #include "api/loss_cause.h"
 #include "api/nested.h"
-#include "api/stop_margin.h"
 #include "os/port.h"
 
 /* The lock's alarm, made when it is first asked for; RL_E_NO_MEMORY. */
@@ -135,14 +133,6 @@ int rl_lock_stop_renewing(rl_lock *lock)
         return rli_conclude(rli_leave(&call, rli_invalid(RLI_OTHER_HANDLES)));
     rli_keep_stop(&client->engine.keep, rli_lock_of(lock), rli_now());
     return rli_conclude(rli_leave(&call, RL_OK));
-}
-
-void rli_set_stop_margin(rl_client *client, int64_t margin_ms)
-{
-    struct rli_call call = rli_enter(&client->base);
-
-    client->base.engine.keep.stop_margin = rli_from_ms(margin_ms);
-    (void)rli_leave(&call, RL_OK);
 }
 
 void rl_lock_free(rl_lock *lock)

@@ -22,6 +22,7 @@ LIB = Path(__file__).resolve().parents[2] / "lib"
 TOOL = LIB.parent / "tools/redlatch"
 
 TOOL_FOLDERS = ["terminal", "common", "inspect", "run", "bench", "maintenance", "main.c"]
+PRIVATE_CALLS = {"api/stop_margin.h"}  # headers of lib/ that any part of the tool may include
 
 CORE = ["os", "core", "proto", "env", "conn", "topology", "lock", "engine", "io", "api"]
 
@@ -65,6 +66,7 @@ def read_tool_includes(files):
         (path, included if "/" in included else f"{folder(path)}/{included}")
         for path in files
         for included in re.findall(r'^#include "([^"]+)"', (TOOL / path).read_text(), re.MULTILINE)
+        if included not in PRIVATE_CALLS
     }
 
 

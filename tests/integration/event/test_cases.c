@@ -159,11 +159,12 @@ static void errors_are_votes_against(void **state)
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         char reply[128];
         snprintf(reply, sizeof reply, "-%s\r\n", words[i]);
-        hold(P1, key, 0);                            /* so that P2's answer decides */
-        ts_proxy_answer(net.at[1], "SET", 2, reply); /* The vote is split, and the second attempt finds a lasting key (S4.18). */
+        hold(P1, key, 0);                             /* so that P2's answer decides */
+        ts_proxy_answer(net.at[1], "SET", -1, reply); /* A split attempt is repeated (S4.18). */
         struct call call = acquire(&loop, "job", LONG, 0);
         ts_check(call.status == RL_BUSY, "%s: %s", words[i], rl_strstatus(call.status)); /* one failed, one is held */
         ts_del(P1, key);
+        ts_proxy_clear(net.at[1]);
         ts_proxy_answer(net.at[1], "SET", 1, reply);
         call = acquire(&loop, "job", LONG, 0);
         ts_check(call.status == RL_OK, "%s: %s", words[i], rl_strstatus(call.status));
