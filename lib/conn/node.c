@@ -405,7 +405,7 @@ static void answered(struct rli_node *node, const struct rli_reply *reply, rli_i
         return;
     struct rli_request *request = rli_queue_pop(&node->owed);
 
-    if (node->latency.peak || now - request->sent > node->env->terms.node_timeout / 4)
+    if (node->latency.peak || 4 * (now - request->sent) > node->env->terms.node_timeout)
         rli_node_note_delay(node, request->sent, request->deadline, now);
     if (request->on_reply) {
         request->on_reply(node, request, reply, now);

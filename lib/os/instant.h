@@ -53,7 +53,7 @@ static inline int64_t rli_to_ms_floor(rli_span span)
 /* Whole milliseconds, rounded towards plus infinity: a sleep never ends early. */
 static inline int64_t rli_to_ms_ceil(rli_span span)
 {
-    return span / RLI_MS + (span % RLI_MS > 0);
+    return span > 0 ? (span - 1) / RLI_MS + 1 : span / RLI_MS;
 }
 
 static inline int64_t rli_min(int64_t a, int64_t b)

@@ -106,11 +106,12 @@ static inline void rli_arg_word(struct rli_command *command, const char *text)
 static inline void rli_arg_number(struct rli_command *command, int64_t value)
 {
     char *end = command->digits[command->numbers++] + sizeof command->digits[0], *at = end;
+    uint64_t rest = (uint64_t)value;
 
     assert(value >= 0);
     do
-        *--at = (char)('0' + value % 10);
-    while (value /= 10);
+        *--at = (char)('0' + rest % 10);
+    while (rest /= 10);
     rli_arg(command, at, (size_t)(end - at));
 }
 
