@@ -53,7 +53,7 @@ static bool minority_is_down(size_t *ret_servers)
 
     if (rl_stats_new(&stats) == RL_OK && rl_client_stats(progress.client, stats) == RL_OK)
         for (; rl_stats_node(stats, servers, &node) == RL_OK; servers++)
-            up += node.up;
+            up += node.up != 0;
     rl_stats_free(stats);
     *ret_servers = servers;
     return up > servers / 2 && up < servers;
