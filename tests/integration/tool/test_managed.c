@@ -27,7 +27,7 @@ static const char *const schemes[] = {"redis://", "redis+cluster://"};
 
 static void answer_text(ts_proxy *proxy, const char *command, const char *text)
 {
-    char reply[200];
+    char reply[420];
 
     snprintf(reply, sizeof reply, "$%zu\r\n%s\r\n", strlen(text), text);
     ts_proxy_answer(proxy, command, -1, reply);

@@ -206,6 +206,7 @@ static void without_the_permissions_the_pause_runs_out(void **state)
     own_handover("--check");
     expect_output(0, "warning: the tool cannot demote");
     check_output("could not check whether the Sentinels have held another election");
+    ts_ok(primary, "CONFIG RESETSTAT"); /* The check's probe must not pass for the pause. */
     own_handover("--");
     expect_output(0, "no lock was lost");
     check_output("warning: the tool cannot demote");
