@@ -2,6 +2,8 @@
 /* test_slow.c - the adaptive timeout in virtual time: what raises it, who gets it, and when it ends (S11.9, S11.10). */
 #include "../servers.h"
 
+#include "engine/queue.h"
+
 enum { TTL = 10000 };
 
 static rli_span timeout(void)
@@ -123,6 +125,23 @@ static void a_try_lock_does_not_queue_behind_late_requests(void **state)
     end();
 }
 
+/* Its back-off is over, so the client is trying to reach it again (S4.17). */
+static void a_dead_host_keeps_no_queue(void **state)
+{
+    (void)state;
+    begin(3);
+    set_mute(1, true);
+    assert_int_equal(let_go(hold("first", TTL)), RL_OK);
+    pass(300 * MS);
+    pass(1000 * MS);
+    struct rli_op *op = start_acquire("a", TTL, 20000);
+
+    assert_int_equal(rli_queue_keepers(op, fake.now), 2 | 4);
+    rli_op_cancel(op, fake.now);
+    assert_int_equal(take(op, NULL), RL_CANCELED);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +150,7 @@ int main(void)
         cmocka_unit_test(an_attempt_keeps_to_its_wait_and_its_budget),
         cmocka_unit_test(a_chosen_node_timeout_limits_locks_without_renewal),
         cmocka_unit_test(a_try_lock_does_not_queue_behind_late_requests),
+        cmocka_unit_test(a_dead_host_keeps_no_queue),
         cmocka_unit_test(an_unread_reply_is_not_slow),
     };
     return cmocka_run_group_tests_name("slow", tests, NULL, NULL);
