@@ -4,6 +4,7 @@
 import contextlib
 import itertools
 import json
+import os
 import re
 import signal
 
@@ -523,7 +524,33 @@ def waits_and_breaks(old, new):
             expect_equal(holder.client(servers.urls, "finish", "job", token), [LOST], f"the broken lock of {holder.name}")
 
 
+def pings(old, new):
+    """S4.19. One version pings the second of the other's two paused waiters, which answers when it is continued."""
+    old.require("0.8", "ping in the queue")
+
+    def scores():
+        return [float(score) for score in servers.command("EVAL", script, 1, "{rl:job}:queue")[0].split()]
+
+    script = "local all = redis.call('ZRANGE', KEYS[1], 0, -1) "
+    script += "for i, entry in ipairs(all) do all[i] = redis.call('ZSCORE', KEYS[1], entry) end return all"
+    for waiter, other in ((old, new), (new, old)):
+        with Servers(1) as servers, contextlib.ExitStack() as stack:
+            other.client(servers.urls, "hold", "job")
+            for count in (1, 2):
+                process = stack.enter_context(waiter.start_client(servers.urls, "contend", "job", os.devnull, 1, env=PERMIT))
+                stack.callback(process.kill)
+                eventually(lambda count=count: len(scores()) == count, "a waiter in the queue")
+                process.send_signal(signal.SIGSTOP)
+                os.waitpid(process.pid, os.WUNTRACED)
+            servers.command("DEL", "rl:job")
+            expect_equal(other.client(servers.urls, "hold", "job", env=PERMIT)[0], BUSY, f"the try-lock of {other.name}")
+            expect_equal([score < 0 for score in scores()], [True], f"the pings of {other.name}")
+            servers.command("SET", "rl:job", "another", "PX", 600000)
+            process.send_signal(signal.SIGCONT)
+            eventually(lambda: [score > 0 for score in scores()] == [True], f"the answer of {waiter.name}")
+
+
 CHECKS = [held_locks_and_their_tokens, accepted_names_stay_valid, token_files, fence_counters, short_retention, store_records]
 CHECKS += [queues, leader_records, canaries, pinned_settings, mixed_fleet, fence_node, documented_acl, beside_a_sentinel_url]
 CHECKS += [readers_and_permits, holder_lists, holder_lists_are_shared, reservations_in_holder_lists]
-CHECKS += [sentinel_canaries, cluster_canaries, marked_holder_lists, batches, state_files, waits_and_breaks]
+CHECKS += [sentinel_canaries, cluster_canaries, marked_holder_lists, batches, state_files, waits_and_breaks, pings]

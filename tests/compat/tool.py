@@ -258,6 +258,30 @@ def tcp_urls_and_bash(old, new):
             expect_equal(done.stdout, "/bin/bash\n", f"the shell of {version.name}: {done.stderr}")
 
 
+def user_in_the_query(old, new):
+    """The last password only looks like a query."""
+    old.require("0.8", "?user=")
+    with Sentinel(epoch=0) as servers:
+        servers.command("ACL", "SETUSER", "me@corp", "on", ">secret", ">a?user=b", "~*", "&*", "+@all")
+        for form in (":secret@{}?user=me%40corp", "{}?user=me%40corp&password=secret&pool_size=3", "me@corp:a?user=b@{}"):
+            env = {"REDLATCH_URLS": "redis://" + form.format(f"127.0.0.1:{servers.port}")}
+            for version in (old, new):
+                done = version.tool(servers, "run", "job", "true", env=env)
+                expect_equal(done.returncode, 0, f"{version.name} with {form}: {done.stderr}")
+
+
+def retention_is_inherited(old, new):
+    old.require("0.8", "fence_retention_ms")
+    for outer, inner in ((old, new), (new, old)):
+        with Servers(1) as servers:
+            config = servers.directory / "retention.conf"
+            config.write_text(f"urls = {servers.urls}\nfence_retention_ms = 600000\n")
+            nested = ["env", "-u", "REDLATCH_URLS", f"LD_LIBRARY_PATH={inner.lib}", inner.tool_path, "run", "inner", "true"]
+            outer.tool_output(servers, "run", "--config", config, "outer", "--", *nested)
+            left_ms = int(servers.command("PTTL", "{rl:inner}:fence")[0])
+            expect(300000 < left_ms < 601000, f"the counter of {inner.name} inside {outer.name} stays for {left_ms} ms")
+
+
 CHECKS = [flags_are_accepted, scripts_see_the_same, config_keys_mean_the_same, sentinel_settings]
 CHECKS += [settings_are_inherited, handover_statuses, max_time_and_flock_spellings, bench_keeps_its_fields]
-CHECKS += [drill_keeps_its_verdicts, tcp_urls_and_bash]
+CHECKS += [drill_keeps_its_verdicts, tcp_urls_and_bash, user_in_the_query, retention_is_inherited]
