@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_kill.c - `redlatch run` kills the whole process tree in time where that is hard: /proc is foreign or hides processes, the
- * command keeps forking, or both processes of the tool are stopped.
+ * host is crowded, the command keeps forking, or both processes of the tool are stopped.
  *
  * This program is also the command (`test_tool_kill job ...`) and the launcher that sets up the tool's surroundings. The job's
  * processes inherit the write end of a pipe, so the end of that pipe proves their death without the help of /proc. */
@@ -297,6 +297,27 @@ static void both_processes_stopped(void **state)
     ts_equal(end_of(&tool), 79);
 }
 
+/* The keeper is still searching for whom to send SIGTERM when the front has to stop the command. */
+static void host_is_crowded(void **state)
+{
+    char preload[TS_PRELOAD_SIZE];
+
+    (void)state;
+    if (access("/proc/thread-self/children", R_OK) != 0)
+        skip_case("this kernel has no lists of children");
+    ts_check(access(SLOW_PROC, R_OK) == 0, "%s is not built", SLOW_PROC);
+    ts_preload(SLOW_PROC, preload);
+    /* NOLINTNEXTLINE(bugprone-suspicious-missing-comma): WRITER joins literals */
+    struct tool tool = start_program("env", preload, "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0", TOOL, "run", "-t",
+                                     "16s", "crowded", WRITER("crowded"));
+
+    await_text(&tool, "ready");
+    ts_ok(server, "CONFIG SET min-replicas-to-write 1");
+    check_ends_before_its_lease("crowded");
+    ts_ok(server, "CONFIG SET min-replicas-to-write 0");
+    ts_equal(end_of(&tool), 79);
+}
+
 /* Makes a cgroup below the one that this test runs in. */
 static bool make_cgroup(char *ret, size_t size)
 {
@@ -354,7 +375,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {ts_test(proc_of_an_outer_namespace), ts_test(proc_hides_the_command),
                                        ts_test(both_processes_stopped),     ts_test(uses_only_a_delegated_cgroup),
                                        ts_test(command_keeps_forking),      ts_test(forking_command_loses_its_lock),
-                                       ts_test(refuses_without_proc)};
+                                       ts_test(refuses_without_proc),       ts_test(host_is_crowded)};
 
     if (argc == 4 && strcmp(argv[1], "job") == 0)
         _exit(job(argv[2], (int)strtol(argv[3], NULL, 10)));
