@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_liveness.c - slow servers, mute outages, split votes and a far server whose vote decides (S4.17, S4.18, S11.9 to S11.11).
+/* sim_liveness.c - slow servers, mute outages, split votes and a far server whose vote decides (S4.17, S4.18, S11.9 to S11.11); and
+ * clusters whose addresses are reused, or whose majority is down (T1, T2).
  *
  * Each world has one of these troubles and no other fault, so a lock that is refused or lost is the library's failure. */
 #include "sim_liveness.h"
 
+#include "sim_keys.h"
 #include "sim_topology.h"
 
 #include "redlatch_async.h"
 #include "redlatch_election.h"
+#include "redlatch_stats.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -21,6 +24,7 @@ static struct user {
     rl_election *election;
     true_time began, took;
     int64_t remaining_ms; /* when it was last looked at */
+    uint64_t polls;
     char report[400];
 } users[MAX_CLIENTS];
 
@@ -313,10 +317,77 @@ static void far_server(void)
     must_acquire(users, request_for("job", 60000, adaptive ? 30000 : one_in(3) ? 0 : between(1, 1500), false));
 }
 
+/* ---- A cluster's polls ----------------------------------------------------------------------- */
+
+/* While a client idles, most nodes of its cluster move, and those of another get some of their addresses. It must stay with the
+ * cluster that its URL leads to. That is the other one if its own is gone, as after a rebuild. */
+static void reused_addresses(void)
+{
+    bool rebuilt = one_in(4), all_move = rebuilt || !one_in(3);
+    int own = 0;
+
+    use_servers();
+    while (topology_voter(own + 1) == 1)
+        own++;
+    for (int server = 1, stranger = own + 1; server <= own; server++) {
+        if (!all_move && one_in(3))
+            continue;
+        topology_set_address(server, rebuilt ? 0 : MAX_HOSTS + server);
+        if (stranger <= topology_host_count() && one_in(2))
+            topology_set_address(stranger++, server);
+    }
+    run_for(between(1000, 5000));
+    must_acquire(&users[1], request_for("job", 3000, 10000, true));
+    if (acquire(users, request_for("job", 3000, 10000, false)))
+        violated("the lock has a holder in each cluster");
+    must_acquire(users, request_for("free", 3000, 10000, false));
+    for (int server = own + 1; server <= topology_host_count() && !rebuilt; server++)
+        if (server_keys(server)->count)
+            violated("server %d of the other cluster has the key %s", server, server_keys(server)->at->name);
+}
+
+static void count_polls(void *arg)
+{
+    rl_stats_node_values node = {.size = sizeof node};
+    rl_stats *stats;
+
+    if (rl_stats_new(&stats) || rl_async_stats(client_async(client_current()), stats) || rl_stats_node(stats, 0, &node))
+        violated("there are no statistics");
+    ((struct user *)arg)->polls = node.polls;
+    rl_stats_free(stats);
+}
+
+/* Only a lock's own shard is up, so the reply to its renewal waits for a majority. Polls do not back off meanwhile. */
+static void held_reply(void)
+{
+    char name[] = "a";
+
+    must_acquire(users, request_for("kept", 30000, 1000, true));
+    for (int server = 1; server <= topology_host_count(); server++)
+        if (server != topology_server_of(1, "rl:kept"))
+            server_restart(server, 12000 * MS);
+    rl_lock *kept = users->lock;
+
+    for (users->lock = NULL; acquire(users, request_for(name, 1000, 0, false));) /* The client notices a dead shard. */
+        name[0]++;
+    users->lock = kept;
+    as_user(users, look);
+    run_for(users->remaining_ms - 20500);
+    as_user(users, count_polls);
+    uint64_t before = users->polls;
+
+    run_for(1000);
+    as_user(users, count_polls);
+    if (users->polls - before < 10)
+        violated("a reply has waited for a second, with only %d polls", (int)(users->polls - before));
+    must_keep_holding();
+}
+
 void liveness_run(void)
 {
     static void (*const scripts[])(void) = {
-        [SLOW_SERVERS] = slow_servers, [MUTE_OUTAGE] = mute_outage, [SPLIT_VOTES] = split_votes, [FAR_SERVER] = far_server};
+        [SLOW_SERVERS] = slow_servers, [MUTE_OUTAGE] = mute_outage,           [SPLIT_VOTES] = split_votes,
+        [FAR_SERVER] = far_server,     [REUSED_ADDRESSES] = reused_addresses, [HELD_REPLY] = held_reply};
 
     memset(users, 0, sizeof users);
     scripts[nature.script]();

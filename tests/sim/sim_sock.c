@@ -5,7 +5,7 @@
  * still arrive; a server that answers a closed client has the connection reset, and what it had not read may be dropped. */
 #include "os/sock.h"
 
-#include "world.h"
+#include "sim_topology.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -144,14 +144,14 @@ static true_time syn_gets_through(void)
 int rli_sock_open(const struct rli_address *address, rli_span path_timeout, bool *ret_connecting)
 {
     struct conn *conn = &conns[conn_count];
-    int server = address->bytes[0];
+    int server = topology_server_at(address->bytes[0]);
 
     (void)path_timeout; /* what is lost here is noticed by the client, or is not lost for good */
     if (conn_count == MAX_CONNS) {
         violated("a connection is opened again and again");
         return -EMFILE;
     }
-    if (!server_is_up(server) && one_in(2))
+    if (!server || (!server_is_up(server) && one_in(2)))
         return -ECONNREFUSED;
     *conn = (struct conn){.client = client_current(), .server = server, .used = true, .client_open = true, .connecting = true};
     snprintf(conn->address, sizeof conn->address, "10.1.0.%d:%d", conn->client, conn_count);

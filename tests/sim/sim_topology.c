@@ -19,6 +19,7 @@
 
 /* Slots move in groups of neighbors, so a set of groups is a 64-bit mask. */
 enum { GROUPS = 64, GROUP_SLOTS = 16384 / GROUPS, MAX_SHARDS = 6, MAX_MEMBERS = 3, MAX_UPDATES = 4096 };
+enum { SERVICE_ADDRESS = 200 }; /* leads to the first server that has an address, as a load balancer would */
 #define ALL_GROUPS UINT64_MAX
 
 static const true_time poll_lasts = 1000 * MS; /* T2 */
@@ -30,6 +31,7 @@ struct owner { /* of a group of slots */
 
 static struct host {
     int voter, shard;
+    int address; /* the last byte of it; 0 = none */
     bool sentinel;
     bool replica;
     true_time replica_since;
@@ -140,6 +142,21 @@ int topology_server_of(int voter, const char *key)
 
 /* ---- What clients see -------------------------------------------------------------------------- */
 
+int topology_server_at(int address)
+{
+    for (int server = 1; server <= host_count; server++)
+        if (hosts[server].address == address || (hosts[server].address && address == SERVICE_ADDRESS))
+            return server;
+    return 0;
+}
+
+void topology_set_address(int server, int address)
+{
+    note("server %d moves to address %d", server, address);
+    hosts[server].address = address;
+    server_close_connections(server);
+}
+
 /* A cluster URL has one to three seeds, which may be replicas. */
 void topology_append_url(int voter, char *urls, size_t size)
 {
@@ -149,6 +166,10 @@ void topology_append_url(int voter, char *urls, size_t size)
 
     if (nature.topology[voter] == PLAIN) {
         snprintf(urls + strlen(urls), size - strlen(urls), "redis://10.0.0.%d", voter);
+        return;
+    }
+    if (nature.script == REUSED_ADDRESSES) {
+        snprintf(urls + strlen(urls), size - strlen(urls), "redis+cluster://10.0.0.%d", SERVICE_ADDRESS);
         return;
     }
     first = (int)between(0, v->source_count - 1);
@@ -194,7 +215,7 @@ static void answer_cluster_slots(int conn, const struct host *host)
         int server = host->view[first].server;
         while (last + 1 < GROUPS && host->view[last + 1].server == server)
             last++;
-        bulk(address, sizeof address, "10.0.0.", server);
+        bulk(address, sizeof address, "10.0.0.", hosts[server].address);
         bulk(id, sizeof id, "node", server);
         length += snprintf(reply + length, sizeof reply - (size_t)length, "*3\r\n:%d\r\n:%d\r\n*3\r\n%s:6379\r\n%s",
                            first * GROUP_SLOTS, (last + 1) * GROUP_SLOTS - 1, address, id);
@@ -736,7 +757,7 @@ static int add_host(int voter, int shard, bool first)
 
     if (server > MAX_HOSTS)
         abort();
-    hosts[server] = (struct host){.voter = voter, .shard = shard};
+    hosts[server] = (struct host){.voter = voter, .shard = shard, .address = server};
     if (!first)
         server_start(server);
     if (nature.clock_offsets)
@@ -751,7 +772,7 @@ static void add_shard(int voter, int members)
 
     *shard = (struct shard){.voter = voter, .member_count = members};
     for (int i = 0; i < members; i++) {
-        int server = shard->members[i] = add_host(voter, v->shard_count, !i && !v->shard_count);
+        int server = shard->members[i] = add_host(voter, v->shard_count, !i && !v->shard_count && voter <= nature.servers);
         shard->primary = shard->members[0];
         demote(server);
         if (nature.topology[voter] == CLUSTER)
@@ -782,7 +803,7 @@ static void add_sentinel_service(int voter)
 static void add_cluster(int voter)
 {
     struct voter *v = &voters[voter];
-    int shards = one_in(3) ? (int)between(1, MAX_SHARDS - 1) : 3;
+    int shards = nature.script != HELD_REPLY && one_in(3) ? (int)between(1, MAX_SHARDS - 1) : 3;
 
     for (int i = shards > 1 && one_in(2) ? -1 : 0; i < shards; i++)
         add_shard(voter, 2);
@@ -798,7 +819,7 @@ void topologies_begin(void)
     used_groups = 0;
     began = world_now;
     pause_after_poll = false;
-    for (int voter = 1; voter <= nature.servers; voter++) {
+    for (int voter = 1; voter <= nature.servers + (nature.script == REUSED_ADDRESSES); voter++) { /* That one is in no URL. */
         if (nature.topology[voter] == SENTINEL)
             add_sentinel_service(voter);
         else if (nature.topology[voter] == CLUSTER)

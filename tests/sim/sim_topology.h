@@ -13,6 +13,10 @@ int topology_host_count(void);
 int topology_voter(int server);
 void topology_append_url(int voter, char *urls, size_t size);
 
+/* A server's address is its number, until a cluster node is given another. 0 is no server, and no address. */
+int topology_server_at(int address);
+void topology_set_address(int server, int address);
+
 /* Answers SENTINEL MASTER, CLUSTER SLOTS, and whatever a Sentinel does not know. False: the command is none of these. */
 bool topology_answers(int conn, int argc, char **argv);
 /* The mode that HELLO reports for a Sentinel or a cluster node; NULL for other servers. */

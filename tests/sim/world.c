@@ -408,6 +408,24 @@ static void draw_script(uint64_t seed)
     nature.topologies = nature.topology[1] != PLAIN;
 }
 
+static void draw_cluster_script(uint64_t seed)
+{
+    if (seed / 1000000000 != 10)
+        return;
+    nature = (struct nature){
+        .script = seed % 10 ? REUSED_ADDRESSES : HELD_REPLY,
+        .servers = 1,
+        .quorum = 1,
+        .clients = 2,
+        .fence = (int)between(RL_FENCE_NONE, RL_FENCE_NODE),
+        .trust = one_in(4) ? RL_TRUST_ALL : RL_TRUST_AUTO,
+        .long_leases = true,
+        .may_kill = true,
+        .topologies = true,
+        .topology = {[1] = CLUSTER, [2] = CLUSTER},
+    };
+}
+
 /* Two worlds in seven have a short retention. It exceeds the clock offsets of a failover, as the manual demands, and the 60 ms by which
  * a simulated key's expiry can drift from TIME. Independent servers need no such bound on their clocks (S8.10). */
 static void draw_retention(uint64_t seed)
@@ -463,6 +481,7 @@ void world_begin(uint64_t seed)
     draw_shifts(seed);
     draw_slow_replies(seed);
     draw_script(seed);
+    draw_cluster_script(seed);
     draw_retention(seed);
     if (seed / 1000000000 == 7)
         workload_draw(seed);

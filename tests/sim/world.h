@@ -96,7 +96,7 @@ struct nature {
 
     int64_t slowest_reply; /* round trips take up to this long for seconds on end; 0 in most worlds */
     int64_t pace;          /* faults and users are this many times slower than usual */
-    enum script { NO_SCRIPT, SLOW_SERVERS, MUTE_OUTAGE, SPLIT_VOTES, FAR_SERVER, WORKLOAD } script; /* of the liveness worlds */
+    enum script { NO_SCRIPT, SLOW_SERVERS, MUTE_OUTAGE, SPLIT_VOTES, FAR_SERVER, WORKLOAD, REUSED_ADDRESSES, HELD_REPLY } script;
 };
 extern struct nature nature;
 
