@@ -35,6 +35,7 @@ package_there() {
     prometheus) command -v promtool ;;
     libasio-dev) [ -e /usr/include/asio.hpp ] ;;
     nginx) command -v nginx || [ -x /usr/sbin/nginx ] ;;
+    pgbouncer) command -v pgbouncer || [ -x /usr/sbin/pgbouncer ] ;;
     nginx-dev) [ -e /usr/share/nginx/src/configure ] ;;
     postgresql-server-dev-all) ls /usr/include/postgresql/*/server/postgres.h ;;
     nftables) command -v nft ;;

@@ -6,6 +6,7 @@ import shutil
 import time
 
 from common import AS_NOBODY, PAGE, RECIPES, Client, eventually, expect, expect_equal, header_command, output, run, section
+from releases import COMMITS
 
 WRAPPER = RECIPES / "fenced_pg.sh"
 SHOW_TIMEOUT = "SHOW idle_in_transaction_session_timeout;"
@@ -38,7 +39,7 @@ def unchanged_program(store, locks):
     expect_equal(done.stdout, f"{name}|{label}|77kB\n", f"the record before the first write {done.stderr}")
     yield "an unchanged program writes under run and elect, and its name and label stay text"
 
-    old = store.env | {"REDLATCH_NAME": "billing", "REDLATCH_FENCE": str(locks.take("old", "billing")[0]), "REDLATCH_LABEL": "old"}
+    old = wrapper_env(store, locks, "old")
     with Client(WRAPPER, *store.command, env=old) as first, Client(WRAPPER, *store.command, env=old) as second:
         for client in first, second:
             client.send("SET lock_timeout = '10s';" + store.echo, "here")
@@ -55,26 +56,78 @@ def unchanged_program(store, locks):
     yield "it writes over two connections at once, until a successor starts"
 
 
+def wrapper_env(store, locks, label, name="billing"):
+    return store.env | {"REDLATCH_NAME": name, "REDLATCH_FENCE": str(locks.take(label, name)[0]), "REDLATCH_LABEL": label}
+
+
+def await_blocked(store, count):
+    eventually(lambda: store.query("SELECT count(*) FROM pg_locks WHERE NOT granted") == str(count), f"{count} blocked")
+
+
 def overlapping_writes(store, locks):
-    def env(label):
-        token = str(locks.take(label, "billing")[0])
-        return store.env | {"REDLATCH_NAME": "billing", "REDLATCH_FENCE": token, "REDLATCH_LABEL": label}
-
-    def await_blocked(count):
-        eventually(lambda: store.query("SELECT count(*) FROM pg_locks WHERE NOT granted") == str(count), f"{count} blocked")
-
-    old, insert = env("old"), "INSERT INTO invoice VALUES (1);"
+    old, insert = wrapper_env(store, locks, "old"), "INSERT INTO invoice VALUES (1);"
     with Client(WRAPPER, *store.command, env=old) as first, Client(WRAPPER, *store.command, env=old) as second:
         second.send(store.echo, "here")
         first.send(f"BEGIN; {insert}{store.echo}", "here")
-        with Client(WRAPPER, "true", env=env("new")) as successor:
-            await_blocked(1)
+        with Client(WRAPPER, "true", env=wrapper_env(store, locks, "new")) as successor:
+            await_blocked(store, 1)
             second.end_input(insert)
-            await_blocked(2)
+            await_blocked(store, 2)
             first.finish("COMMIT;")
             expect_equal(successor.finish().returncode, 0, "the successor's status")
             expect("RL001" in second.finish().stderr, "the old holder's write has passed")
     return "an old holder's further writes do not overtake a waiting successor"
+
+
+def another_database(store, locks):
+    store.query("CREATE DATABASE other")
+    store.install("other")
+    env = wrapper_env(store, locks, "astray") | {"PGDATABASE": "other"}
+    said = run(WRAPPER, *store.command, "-d", "postgres", "-c", "INSERT INTO invoice VALUES (1)", env=env).stderr
+    expect("RL002" in said and "never presented in database postgres" in said, f"the write was not refused for its cause: {said}")
+    return "a token that was presented to another database is refused"
+
+
+def read_after_the_wait(store, locks):
+    for balance, level in (110, "repeatable read"), (120, "serializable"):
+        with Client(WRAPPER, *store.command, env=wrapper_env(store, locks, "old", "invoice-42")) as old, store.client() as new:
+            old.send(f"BEGIN; UPDATE account SET balance = {balance};{store.echo}", "here")
+            new.end_input(f"SET default_transaction_isolation = '{level}';\n" + store.statements("begin", locks.take("new")))
+            await_blocked(store, 1)
+            old.finish("COMMIT;")
+            expect_equal(new.finish().stdout, str(balance), f"the successor's read at {level}")
+    return "above READ COMMITTED, a successor reads the write that it has waited for"
+
+
+def behind_pgbouncer(store, locks):
+    insert = "INSERT INTO invoice VALUES (1);"
+    write = "BEGIN; SET LOCAL lock_timeout = '10s';" + re.search(r"^SET LOCAL .*", PAGE.read_text(), re.MULTILINE)[0] + insert
+    old, new = (store.statements("begin", locks.take(label, "billing"), resource="billing") for label in ("old", "new"))
+    with store.pooler() as port, store.client(port) as first, store.client(port) as second:
+        for text in old, write, "COMMIT;":
+            for client in first, second:
+                client.send(text + store.echo, "here")
+        expect("RL002" in store.attempt(insert, port).stderr, "another client has inherited the token")
+        expect_equal(store.attempt(f"{new}{write} COMMIT;", port).stderr, "", "the successor's errors")
+        expect("RL001" in first.finish(write).stderr, "the old holder's write has passed")
+    return "behind PgBouncer, a holder writes over two connections at once, until a successor starts"
+
+
+def released_recipe(store, locks):
+    """A database of 0.8 serves both wrappers and its own example, before and after its owner repeats step 3."""
+    shown = [run("git", "-C", RECIPES, "show", f"{COMMITS['0.8']}:./{name}").stdout for name in (store.recipe, WRAPPER.name)]
+    if not all(shown):
+        print("skipped: the recipe of 0.8 needs the git history", flush=True)
+        return
+    schema, example = shown[0].split("-- [begin]")
+    store.query("CREATE DATABASE released")
+    for step in schema, section(store.recipe, "[schema] Step 3"):
+        store.query(f"\\c released\n{step}\n{store.parameters.format('invoice-42', *locks.take('me'), 1)}--{example}")
+        for balance, wrapper in enumerate((["bash", "-c", shown[1], "wrapper"], [WRAPPER]), 2):
+            env = wrapper_env(store, locks, "me", "invoice-42") | {"PGDATABASE": "released"}
+            said = output(*wrapper, *store.command, "-c", "UPDATE account SET balance = balance + 1 RETURNING balance", env=env)
+            expect_equal(int(said), balance, "the balance")
+    yield "the database and the programs of 0.8 keep working"
 
 
 def postgresql(store, locks):
@@ -86,6 +139,10 @@ def postgresql(store, locks):
     yield "no write passes without a token, even after a transaction that had one"
     yield from unchanged_program(store, locks)
     yield overlapping_writes(store, locks)
+    yield another_database(store, locks)
+    yield read_after_the_wait(store, locks)
+    yield behind_pgbouncer(store, locks)
+    yield from released_recipe(store, locks)
     per_row = "CREATE TABLE t (n int); CREATE TRIGGER fenced BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fence_guard();"
     write = "SELECT fence_show('t', 1, 'me'); INSERT INTO t VALUES (7) RETURNING n;"
     expect_equal(store.query(f"BEGIN; {per_row} {write} ROLLBACK;"), "7", "the row")

@@ -59,7 +59,7 @@ class Sql:
 
 
 class PostgreSQL(Sql):
-    needs, recipe, echo = ("initdb", "psql"), "postgresql.sql", "\\echo here\n"
+    needs, recipe, echo = ("initdb", "psql", "pgbouncer"), "postgresql.sql", "\\echo here\n"
     parameters = "\\set resource '{}'\n\\set token {}\n\\set holder '{}'\n\\set balance {}\n"
     command = ("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=verbose")
 
@@ -70,8 +70,22 @@ class PostgreSQL(Sql):
         server = stack.enter_context(background(*AS_NOBODY, "postgres", "-D", home / "data", *options, env=self.env))
         stack.callback(server.send_signal, signal.SIGINT)
         eventually(lambda: self.attempt("SELECT 1").returncode == 0, "PostgreSQL")
-        output("sh", "-c", header_command(self.recipe), env=self.env)
+        self.home = home
+        self.install("postgres")
         self.query(section(self.recipe, "[schema] Example"))
+
+    def install(self, database):
+        output("sh", "-c", header_command(self.recipe).replace("DATABASE", database), env=self.env)
+
+    @contextlib.contextmanager
+    def pooler(self):
+        """PgBouncer in transaction mode, with two server connections. Yields psql's option for it."""
+        config = self.home / "pgbouncer.ini"
+        lines = ["[databases]", f"postgres = host={self.home} user=test", "[pgbouncer]", f"unix_socket_dir = {self.home}"]
+        config.write_text("\n".join([*lines, "auth_type = any", "pool_mode = transaction", "default_pool_size = 2", ""]))
+        with background(*AS_NOBODY, "pgbouncer", "--quiet", config, env=self.env):
+            eventually(lambda: self.attempt("SELECT 1", "--port=6432").returncode == 0, "PgBouncer")
+            yield "--port=6432"
 
 
 class MariaDB(Sql):
