@@ -9,10 +9,11 @@
 #include <string.h>
 
 enum { since_shift = 16 };
+static const rli_span since_range = INT64_C(1) << (40 + since_shift); /* 834 days */
 
 void rli_lock_hold(rl_lock *lock, rli_instant now)
 {
-    uint64_t since = (uint64_t)rli_max(now >> since_shift, 1);
+    uint64_t since = (uint64_t)rli_max((now % since_range) >> since_shift, 1);
 
     if (lock->since || lock->since_high)
         return;
@@ -26,14 +27,22 @@ static rli_instant held_since(const rl_lock *lock)
     return (rli_instant)(((uint64_t)lock->since_high << 32 | lock->since) << since_shift);
 }
 
+/* The start is stored modulo its range. The offset keeps an instant shortly before it from counting as a whole range after it. */
+static rli_span time_since(const rl_lock *lock, rli_instant now)
+{
+    const rli_span offset = since_range / 1024;
+
+    return (now - held_since(lock) + offset) % since_range - offset;
+}
+
 rli_span rli_lock_held_for(const rl_lock *lock, rli_instant now)
 {
-    return held_since(lock) ? now - held_since(lock) : RLI_NEVER;
+    return held_since(lock) ? time_since(lock, now) : RLI_NEVER;
 }
 
 void rli_note_slack(const rl_lock *lock, rli_span left, rli_instant now)
 {
-    rli_span so_far = now + left - held_since(lock);
+    rli_span so_far = time_since(lock, now) + left;
     bool began_short = so_far <= lock->env->terms.reserve && lock->env->terms.reserve < lock->ttl;
 
     rli_count_ratio(&lock->env->counts.slack, left, began_short ? so_far : lock->ttl);
@@ -41,14 +50,12 @@ void rli_note_slack(const rl_lock *lock, rli_span left, rli_instant now)
 
 bool rli_lock_let_go(rl_lock *lock, rli_instant now)
 {
-    rli_instant since = held_since(lock);
-    rli_span held;
+    rli_span held = rli_lock_held_for(lock, now);
 
-    if (!since)
+    if (held == RLI_NEVER)
         return false;
     lock->since = lock->since_high = 0;
     lock->env->counts.held--;
-    held = now - since;
     rli_count_time(&lock->env->counts.hold, held);
     if (lock->env->groups)
         rli_count_time(&rli_group(lock->env, lock->group)->hold, held);

@@ -215,6 +215,25 @@ static void holds_end_by_release_or_loss(void **state)
     end();
 }
 
+/* A lock stores its start modulo 834 days. These holds span the end of that range, begin exactly there, and lie beyond it. */
+static void holds_are_counted_at_any_uptime(void **state)
+{
+    const rli_instant range = INT64_C(1) << 56, starts[] = {range - 100 * MS, range, 3 * range + 5000 * MS};
+    (void)state;
+
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++) {
+        begin(1);
+        fake.now = starts[i];
+        rl_lock *lock = hold_counted("a", 1000);
+        pass(300 * MS);
+        assert_int_equal(let_go(lock), RL_OK);
+        rl_stats_values v = stats_now();
+        assert_int_equal(v.held, 0);
+        assert_true(v.hold.sum_ns > 299 * MS && v.hold.sum_ns < 301 * MS);
+        end();
+    }
+}
+
 static rl_stats_node_values node_now(size_t i)
 {
     rl_stats_node_values values = {.size = sizeof values};
@@ -498,6 +517,7 @@ int main(void)
         cmocka_unit_test(structs_of_any_size_are_filled),
         cmocka_unit_test(text_has_each_family_once),
         cmocka_unit_test(no_series_comes_twice),
+        cmocka_unit_test(holds_are_counted_at_any_uptime),
     };
     return cmocka_run_group_tests_name("stats", tests, NULL, NULL);
 }
