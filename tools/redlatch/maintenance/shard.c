@@ -43,6 +43,25 @@ const char *shard_field(const struct shard *shard, const char *name, uint32_t n)
     return NULL;
 }
 
+bool has_flag(const struct shard *shard, uint32_t n, const char *flag)
+{
+    const char *flags = shard_field(shard, "flags", n);
+
+    return flags && strstr(flags, flag);
+}
+
+int64_t number_of(const struct shard *shard, const char *name, uint32_t n)
+{
+    const char *value = shard_field(shard, name, n);
+
+    return value ? strtoll(value, NULL, 10) : -1;
+}
+
+bool is_reachable(const struct shard *shard, uint32_t n)
+{
+    return !has_flag(shard, n, "_down") && !has_flag(shard, n, "disconnected");
+}
+
 const char *shard_info(const struct shard *shard, const char *name)
 {
     char start[64];

@@ -50,6 +50,10 @@ bool shard_ask(struct shard *shard, enum rli_addressee to, const struct rli_prim
 const char *shard_text(const struct shard *shard, uint32_t index);
 /* In a reply of fields and values, returns the value of the field's n-th occurrence, or NULL. */
 const char *shard_field(const struct shard *shard, const char *name, uint32_t n);
+/* These read the n-th server in a Sentinel's reply. A missing number is -1. */
+int64_t number_of(const struct shard *shard, const char *name, uint32_t n);
+bool is_reachable(const struct shard *shard, uint32_t n);
+bool has_flag(const struct shard *shard, uint32_t n, const char *flag);
 /* In a reply to INFO, returns where the field's value begins, or "". */
 const char *shard_info(const struct shard *shard, const char *name);
 /* Does that value begin with this text, which is not empty? */
