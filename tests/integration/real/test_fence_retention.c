@@ -2,6 +2,8 @@
 /* test_fence_retention.c - how long fence counters stay on real servers (S8.10). */
 #include "real.h"
 
+#include <redlatch_election.h>
+
 #include <time.h>
 
 enum { HOUR_MS = 3600000, RETENTION_MS = 2 * HOUR_MS, DAY_MS = 24 * HOUR_MS };
@@ -133,6 +135,33 @@ static void it_has_lower_limits(void **state)
     rl_client_free(client);
 }
 
+static int proclaim(rl_election *election, int64_t term, void *unused)
+{
+    (void)term, (void)unused;
+    ts_equal(rl_election_proclaim(election, "checkpoint", strlen("checkpoint")), RL_OK);
+    return 1;
+}
+
+/* No clock can restore what a leader has published. */
+static void a_leaders_record_ignores_it(void **state)
+{
+    rl_client *client = retaining(1, 0, RL_FENCE_QUORUM, RETENTION_MS);
+    rl_election_options options;
+    rl_election *election;
+
+    (void)state;
+    rl_election_options_init(&options);
+    options.name = "office";
+    options.name_len = strlen("office");
+    options.lease_ms = HOUR_MS / 2;
+    ts_equal(rl_election_new(client, &options, &election), RL_OK);
+    ts_equal(rl_election_run(election, proclaim, NULL), RL_OK);
+    expires_in(P1, "{rl:office}:fence", RETENTION_MS);
+    expires_in(P1, "{rl:office}:leader", DAY_MS);
+    rl_election_free(election);
+    rl_client_free(client);
+}
+
 static int64_t record_keys(void)
 {
     return strtoll(ts_ok(P1, "EVAL %s 0", "return #redis.call('KEYS', '*rl:record-*')"), NULL, 10);
@@ -177,6 +206,7 @@ int main(void)
         REAL_TEST(a_top_up_obeys_it),
         REAL_TEST(it_has_lower_limits),
         REAL_TEST(new_names_leave_a_bounded_number_of_keys),
+        REAL_TEST(a_leaders_record_ignores_it),
     };
     return REAL_RUN("fence_retention", tests);
 }

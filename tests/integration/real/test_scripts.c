@@ -487,13 +487,40 @@ static void the_first_designation_stays(void **state)
     assert_string_equal(ts_command(P1, "GET record"), "5");
 }
 
+static int64_t confirm_three(void)
+{
+    return ts_command_int(P1, "EVAL %s 6 lock0 lock1 lock2 fence0 fence1 fence2 " MINE " 7 60000",
+                          rli_scripts[RLI_SCRIPT_CONFIRM_ALL].text);
+}
+
+static void a_fencing_token_is_confirmed_only_with_every_name(void **state)
+{
+    (void)state;
+    ts_ok(P1, "MSET lock0 " MINE " lock1 " MINE " lock2 " MINE);
+    for (int i = 0; i < 3; i++) {
+        ts_ok(P1, "DEL lock%d", i);
+        ts_equal(confirm_three(), 0);
+        ts_ok(P1, "SET lock%d " THEIRS, i);
+        ts_equal(confirm_three(), 2);
+        ts_ok(P1, "SET lock%d " MINE, i);
+    }
+    ts_equal(ts_command_int(P1, "EXISTS fence0 fence1 fence2"), 0);
+    ts_equal(confirm_three(), 1);
+    ts_equal(ts_command_int(P1, "DEL lock0 lock1 lock2 fence0 fence1 fence2"), 6);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(scripts_touch_no_lock_of_others),       REAL_TEST(the_first_who_listens_is_next),
-        REAL_TEST(a_reservation_is_claimed_by_its_place), REAL_TEST(no_waiter_shortens_the_queues_life),
-        REAL_TEST(a_look_that_is_due_strikes_off),        REAL_TEST(a_release_needs_no_rights_to_the_queue),
-        REAL_TEST(a_lock_is_given_with_a_proof),          REAL_TEST(the_first_designation_stays),
+        REAL_TEST(scripts_touch_no_lock_of_others),
+        REAL_TEST(the_first_who_listens_is_next),
+        REAL_TEST(a_reservation_is_claimed_by_its_place),
+        REAL_TEST(no_waiter_shortens_the_queues_life),
+        REAL_TEST(a_look_that_is_due_strikes_off),
+        REAL_TEST(a_release_needs_no_rights_to_the_queue),
+        REAL_TEST(a_lock_is_given_with_a_proof),
+        REAL_TEST(the_first_designation_stays),
+        REAL_TEST(a_fencing_token_is_confirmed_only_with_every_name),
     };
     return REAL_RUN("scripts", tests);
 }

@@ -1672,6 +1672,26 @@ static void a_leftover_key_costs_seven_renewals(void **state)
     end();
 }
 
+/* The limit is on refusals in a row. After a renewal on all servers, the next rival is treated like the first. */
+static void a_full_renewal_resets_the_refusals(void **state)
+{
+    (void)state;
+    begin_keeping(3, NULL);
+    hold_by_other(&net.servers[2], "a", 10000 * MS);
+    rl_lock *lock = keep("a", 30000);
+
+    go_on(30000 * MS);
+    lose_keys(&net.servers[2]);
+    hold_by_other(&net.servers[2], "a", 1000 * MS);
+    renew_now(lock);
+    go_on(100 * MS);
+    assert_true(lock->e[2] <= fake.now);
+    go_on(1600 * MS);
+    assert_true(lock->e[2] > fake.now);
+    drop(lock);
+    end();
+}
+
 /* With two servers down, the third would not have helped. */
 static void a_loss_names_the_bare_majority(void **state)
 {
@@ -1757,6 +1777,7 @@ int main(void)
         cmocka_unit_test(a_leftover_key_costs_seven_renewals),
         cmocka_unit_test(a_loss_names_the_bare_majority),
         cmocka_unit_test(handles_outlive_the_engine),
+        cmocka_unit_test(a_full_renewal_resets_the_refusals),
     };
     return cmocka_run_group_tests_name("keep", tests, NULL, NULL);
 }
