@@ -212,10 +212,13 @@ class Servers:
     def __exit__(self, *_):
         self.stack.close()
 
-    def restart(self):
-        """A clean restart, which keeps the data."""
+    def stop(self):
+        """A clean stop, which keeps the data."""
         self.command("SHUTDOWN", "SAVE")
         eventually(lambda: not any(path.exists() for path in self.sockets), "the servers' end")
+
+    def restart(self):
+        self.stop()
         self.start(self.stack)
 
     def command(self, *arguments):

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: MIT */
+/* test_every.c - `run --every`: when it skips, retries and gives up, and for how long it keeps the lock. recipes.py runs the
+ * manual's line through incidents. */
+#include "tool.h"
+
+#define EVERY(period) "run", "--node-timeout", "3s", "--every", period
+#define expect(status, text, ...) expect_with(status, text, (const char *[]){TOOL, __VA_ARGS__, NULL})
+
+/* With "", the tool must print nothing. */
+static void expect_with(int status, const char *text, const char **arguments)
+{
+    output_of(arguments);
+    ts_check(output_end == status && (*text ? strstr(output, text) != NULL : !*output), "status %d: %s", output_end, output);
+}
+
+/* The hold began between `since` and now. */
+static void is_kept_for(const char *key, int64_t ms, int64_t since)
+{
+    int64_t left_ms = ts_pttl(server, key);
+
+    ts_between(left_ms, ms - (ts_mono_ms() - since) - 10, ms);
+}
+
+static void other_flags_are_refused(void **state)
+{
+    static const char *const flags[] = {"-n", "--nb", "-w1", "--timeout=forever", "--at-least=0", "--shared", "--permits=2"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        expect(64, "cannot be combined", EVERY("1m"), flags[i], "job", "true");
+        expect(64, "cannot be combined", "run", flags[i], "--every=1m", "job", "true");
+    }
+    expect(64, "--every", EVERY("19s"), "job", "true");
+}
+
+static void a_holder_means_a_skip(void **state)
+{
+    (void)state;
+    expect(3, "", EVERY("10m"), "-c", "held", "exit 3");
+    expect(0, "", EVERY("5m"), "held", "echo", "ran");
+    expect(9, "held by", EVERY("10m"), "-E", "9", "held", "true");
+    expect(75, "harmless if --every", "run", "--node-timeout", "3s", "-n", "held", "true");
+    struct tool tool = start_on_terminal(TOOL, EVERY("10m"), "held", "false");
+    await_text(&tool, "held by");
+    ts_equal(end_of(&tool), 0);
+}
+
+static void the_hold_is_half_a_period_up_to_an_hour(void **state)
+{
+    int64_t since = ts_mono_ms();
+
+    (void)state;
+    expect(0, "", EVERY("50s"), "short", "true");
+    is_kept_for("rl:short", 25000, since);
+    expect(0, "", EVERY("1d"), "nightly", "true");
+    is_kept_for("rl:nightly", 3600000, since);
+    expect(0, "", EVERY("10m"), "--max-ttl", "30s", "limited", "true");
+    is_kept_for("rl:limited", 300000, since);
+}
+
+static void a_wait_for_a_reader_counts_towards_the_hold(void **state)
+{
+    int64_t since = ts_mono_ms();
+
+    (void)state;
+    ts_equal(run_tool("lock", "--shared", "-t", "7s", "read"), 0);
+    expect(0, "ran", EVERY("10m"), "read", "echo", "ran");
+    ts_between(ts_pttl(server, "rl:read"), 299990 - (ts_mono_ms() - since), 298000);
+}
+
+static void giving_up_is_never_success(void **state)
+{
+    (void)state;
+    ts_equal(run_tool("lock", "--shared", "--label", "reader", "-t", "10m", "stuck"), 0);
+    expect(75, "held by reader", EVERY("20s"), "-E", "0", "stuck", "true");
+    expect(69, "unavailable", EVERY("20s"), "-E", "0", "--urls", "unix:///nonexistent/socket", "job", "true");
+}
+
+/* The grace period of 11 s outlasts both the retries and half the period. */
+static void a_grace_period_is_waited_out(void **state)
+{
+    int64_t since = ts_mono_ms();
+
+    (void)state;
+    expect(0, "", EVERY("20s"), "--prefix", "new:", "--trust", "strict", "-t", "11s", "job", "true");
+    is_kept_for("new:job", 10000, since + 11000);
+}
+
+/* The winner had two servers, one of which is gone. The third's grace period ends only after the winner's hold. */
+static void a_grace_period_may_hide_a_winner(void **state)
+{
+    ts_server *restarted = ts_server_start(NULL);
+    char urls[600];
+
+    (void)state;
+    (void)snprintf(urls, sizeof urls, "%s,%s,unix:///nonexistent/socket", ts_server_url(server), ts_server_url(restarted));
+    expect(0, "", EVERY("26s"), "hidden", "true");
+    expect(75, "grace period", EVERY("26s"), "--urls", urls, "-t", "15s", "hidden", "true");
+    ts_server_stop(restarted);
+}
+
+static void the_hold_revives_nothing(void **state)
+{
+    (void)state;
+    expect(79, "was lost", EVERY("10m"), "--max-ttl", "30s", "--export-token", "broken", TOOL, "unlock", "broken");
+    ts_check(!ts_exists(server, "rl:broken"), "%s is held", "broken");
+}
+
+static void write_urls(const char *path, const char *password)
+{
+    FILE *file = fopen(path, "we");
+
+    ts_ok(server, "ACL SETUSER cron on resetpass >%s ~* &* +@all", password);
+    ts_check(file && fprintf(file, "redis://cron:%s@127.0.0.1:%d", password, ts_server_port(server)) > 0 && !fclose(file), "%s",
+             path);
+}
+
+static void the_hold_uses_a_rotated_password(void **state)
+{
+    int64_t since = ts_mono_ms();
+    char path[300];
+
+    (void)state;
+    (void)snprintf(path, sizeof path, "%s/urls", ts_server_dir(server));
+    write_urls(path, "old");
+    struct tool tool = start(EVERY("10m"), "-v", "--urls-file", path, "--max-ttl", "30s", "-c", "rotated",
+                             "echo ready; while [ -e \"$JOURNALS/urls\" ]; do sleep 0.1; done");
+    await_text(&tool, "ready");
+    write_urls(path, "new");
+    await_text(&tool, "new credentials");
+    ts_equal(unlink(path), 0);
+    ts_equal(end_of(&tool), 0);
+    is_kept_for("rl:rotated", 300000, since);
+}
+
+TOOL_MAIN(5, "every", ts_test(a_grace_period_is_waited_out), ts_test(giving_up_is_never_success),
+          ts_test(a_grace_period_may_hide_a_winner), ts_test(a_wait_for_a_reader_counts_towards_the_hold),
+          ts_test(other_flags_are_refused), ts_test(a_holder_means_a_skip), ts_test(the_hold_is_half_a_period_up_to_an_hour),
+          ts_test(the_hold_revives_nothing), ts_test(the_hold_uses_a_rotated_password))
