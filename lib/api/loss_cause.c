@@ -5,6 +5,17 @@
 #include "api/last_error.h"
 #include "os/port.h"
 
+#include <string.h>
+
+/* No ttl outlasts a full disk or a disabled command, unlike the errors of a failover. */
+static bool needs_repair(const struct rli_result *results)
+{
+    for (const struct rli_result *result = results; result < results + RL_MAX_NODES; result++)
+        if (result->hint == RL_HINT_SCRIPT_COMMAND || (result->text && strstr(result->text, "MISCONF")))
+            return true;
+    return false;
+}
+
 /* The advice comes before the servers' answers, which may be too long for the line. */
 void rli_blame_renewal(const struct rli_client *client)
 {
@@ -15,6 +26,8 @@ void rli_blame_renewal(const struct rli_client *client)
         rli_cause_prefix("renewal was denied");
     else if (failure->bare_majority)
         rli_cause_prefix("renewal failed for too long (the lock was on a bare majority of the servers, and one of those failed)");
+    else if (needs_repair(failure->results))
+        rli_cause_prefix("renewal was refused");
     else
         rli_cause_prefix("renewal failed for too long (to outlast this, " RLI_LONGER_TTL ")");
 }

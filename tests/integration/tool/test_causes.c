@@ -287,6 +287,17 @@ static void deny_scripts(ts_server *victim)
     ts_command(victim, "ACL SETUSER default -evalsha -eval");
 }
 
+/* A snapshot cannot replace a directory, so saving fails as on a full disk. */
+static void break_the_disk(ts_server *victim)
+{
+    char path[300];
+
+    snprintf(path, sizeof path, "%s/dump.rdb", ts_server_dir(victim));
+    ts_equal(mkdir(path, 0700), 0);
+    ts_ok(victim, "CONFIG SET save %s", "3600 1");
+    ts_ok(victim, "BGSAVE");
+}
+
 static void take_over(ts_server *victim)
 {
     ts_set_px(victim, "rl:job", "another", 0);
@@ -301,6 +312,7 @@ static const struct loss {
     {ts_server_kill, "connect: Connection refused", true, RL_E_NO_QUORUM},
     {ts_server_pause, "timed out", true, RL_E_NO_QUORUM},
     {deny_scripts, "command: NOPERM", false, RL_E_AUTH},
+    {break_the_disk, "command: MISCONF", false, RL_E_NO_QUORUM},
     {take_over, "another client holds the lock", false, RL_OK},
 };
 
