@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_liveness.c - slow servers, mute outages, split votes and a far server whose vote decides (S4.17, S4.18, S11.9 to S11.11); and
- * clusters whose addresses are reused, or whose majority is down (T1, T2).
+ * clusters whose addresses are reused, or whose primaries disagree (T1, T2).
  *
  * Each world has one of these troubles and no other fault, so a lock that is refused or lost is the library's failure. */
 #include "sim_liveness.h"
@@ -342,8 +342,9 @@ static void reused_addresses(void)
         violated("the lock has a holder in each cluster");
     must_acquire(users, request_for("free", 3000, 10000, false));
     for (int server = own + 1; server <= topology_host_count() && !rebuilt; server++)
-        if (server_keys(server)->count)
-            violated("server %d of the other cluster has the key %s", server, server_keys(server)->at->name);
+        for (const struct key *key = server_keys(server)->at; key < server_keys(server)->at + server_keys(server)->count; key++)
+            if (strcmp(key->value, "lost") != 0) /* A placeholder does not wait for the poll (T13). */
+                violated("server %d of the other cluster has the key %s", server, key->name);
 }
 
 static void count_polls(void *arg)
@@ -357,20 +358,22 @@ static void count_polls(void *arg)
     rl_stats_free(stats);
 }
 
-/* Only a lock's own shard is up, so the reply to its renewal waits for a majority. Polls do not back off meanwhile. */
+/* One of three shards is down, and the others disagree on a lock's slot. So the reply to its renewal waits for a majority, and polls
+ * must not back off meanwhile. The primaries are servers 1, 3 and 5. */
 static void held_reply(void)
 {
+    int owner = topology_server_of(1, "rl:kept"), other = (owner + 2) % 6, dead = (owner + 4) % 6;
     char name[] = "a";
 
+    use_servers();
     must_acquire(users, request_for("kept", 30000, 1000, true));
-    for (int server = 1; server <= topology_host_count(); server++)
-        if (server != topology_server_of(1, "rl:kept"))
-            server_restart(server, 12000 * MS);
+    server_restart(dead, FOREVER_MS * MS);
     rl_lock *kept = users->lock;
 
     for (users->lock = NULL; acquire(users, request_for(name, 1000, 0, false));) /* The client notices a dead shard. */
         name[0]++;
     users->lock = kept;
+    topology_set_view(other, "rl:kept", other);
     as_user(users, look);
     run_for(users->remaining_ms - 20500);
     as_user(users, count_polls);
@@ -380,6 +383,7 @@ static void held_reply(void)
     as_user(users, count_polls);
     if (users->polls - before < 10)
         violated("a reply has waited for a second, with only %d polls", (int)(users->polls - before));
+    topology_set_view(other, "rl:kept", owner);
     must_keep_holding();
 }
 

@@ -157,6 +157,11 @@ void topology_set_address(int server, int address)
     server_close_connections(server);
 }
 
+void topology_set_view(int server, const char *key, int owner)
+{
+    hosts[server].view[group_of(key)].server = owner;
+}
+
 /* A cluster URL has one to three seeds, which may be replicas. */
 void topology_append_url(int voter, char *urls, size_t size)
 {

@@ -16,6 +16,8 @@ void topology_append_url(int voter, char *urls, size_t size);
 /* A server's address is its number, until a cluster node is given another. 0 is no server, and no address. */
 int topology_server_at(int address);
 void topology_set_address(int server, int address);
+/* From now on, this cluster node says that `owner` serves the key. */
+void topology_set_view(int server, const char *key, int owner);
 
 /* Answers SENTINEL MASTER, CLUSTER SLOTS, and whatever a Sentinel does not know. False: the command is none of these. */
 bool topology_answers(int conn, int argc, char **argv);
