@@ -1260,6 +1260,26 @@ static void wrong_options(void **state)
     rl_client_free(client);
 }
 
+static void a_refused_renewal_gives_the_servers_error(void **state)
+{
+    (void)state;
+    for (uint32_t permits = 0; permits < 2; permits++) {
+        ts_server *server = ts_server_start(NULL);
+        rl_client *client = patient(ts_server_url(server));
+        rl_request request = {.size = sizeof request, .name = "job", .name_len = 3, .ttl_ms = 3000, .wait_ms = LONG, .renew = 1};
+        rl_lock *lock;
+
+        request.permits = permits;
+        ts_equal(rl_acquire_with(client, &request, NULL, &lock), RL_OK);
+        ts_ok(server, "CONFIG SET min-replicas-to-write 1");
+        ts_equal(rl_lock_wait_lost(lock, LONG), RL_LOST);
+        ts_check(strstr(rl_last_error(), "NOREPLICAS"), "%s", rl_last_error());
+        rl_lock_free(lock);
+        rl_client_free(client);
+        ts_server_stop(server);
+    }
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -1301,6 +1321,7 @@ int main(int argc, char **argv)
         REAL_TEST(wrong_calls),
         REAL_TEST(in_cluster_mode),
         REAL_TEST(wrong_options),
+        REAL_TEST(a_refused_renewal_gives_the_servers_error),
     };
     read_arguments(argc, argv);
     return REAL_RUN_SPREAD(8, "keep", tests);

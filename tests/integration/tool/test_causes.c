@@ -13,6 +13,8 @@
 #include "redlatch.h"
 #include "redlatch_election.h"
 
+#include <sys/stat.h>
+
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define PASSWORD "opensesame"
 #define SENTINEL_PASSWORD "watchword"
@@ -312,7 +314,7 @@ static const struct loss {
     {ts_server_kill, "connect: Connection refused", true, RL_E_NO_QUORUM},
     {ts_server_pause, "timed out", true, RL_E_NO_QUORUM},
     {deny_scripts, "command: NOPERM", false, RL_E_AUTH},
-    {break_the_disk, "command: MISCONF", false, RL_E_NO_QUORUM},
+    {break_the_disk, "MISCONF", false, RL_E_NO_QUORUM},
     {take_over, "another client holds the lock", false, RL_OK},
 };
 
@@ -370,7 +372,7 @@ static void a_lost_lock_says_why(void **state)
         check_loss(loss, told);
         ts_equal(rl_extend(lock, 3000, NULL), RL_LOST);
         check_loss(loss, rl_last_error());
-        await_text(&tool, loss->longer_ttl_helps ? "computes it" : loss->words);
+        await_text(&tool, loss->longer_ttl_helps ? "computes the ttl" : loss->words);
         check_loss(loss, tool.text);
         ts_equal(end_of(&tool), 79);
         free(told);
@@ -414,7 +416,7 @@ static void a_leader_that_must_stop_says_why(void **state)
     snprintf(primary, sizeof primary, "at 127.0.0.1:%d", d->members[0].port);
     check_loss(&losses[0], rl_last_error());
     contains(rl_last_error(), primary);
-    await_text(&tool, "computes it");
+    await_text(&tool, "computes the ttl");
     check_loss(&losses[0], tool.text);
     ts_equal(end_of(&tool), 79);
     rl_election_free(election);
