@@ -89,6 +89,7 @@ uint32_t rli_holding(const struct rli_terms *terms, const rli_instant *e, rli_in
 struct rli_answer {
     int outcome;            /* enum rl_node_outcome */
     bool denied;            /* an ERROR: it refused our credentials or a command */
+    bool in_script;         /* with `denied`: the script has run, and a command in it was refused */
     bool cross_slot;        /* an ERROR: it takes no request about several keys */
     bool unknown;           /* a failure that leaves open whether the request was carried out */
     bool died;              /* the connection broke before any byte of an answer came */

@@ -260,6 +260,7 @@ struct rli_answer rli_answer_from_reply(enum rli_kind kind, const struct rli_rep
         answer.text = reply->text;
         answer.text_len = rli_error_words(reply);
         answer.denied = answer.outcome == RL_NODE_ERROR && rli_is_denial(reply);
+        answer.in_script = is_script_denial(reply);
         answer.unknown = is_error(reply, "UNBLOCKED"); /* Some servers still execute a write that was paused (D29). */
         answer.cross_slot = (kind == RLI_RENEW || kind == RLI_RELEASE) && rli_is_cross_slot(reply);
     } else if (answer.outcome == RL_NODE_ERROR) { /* whatever it was, it was no answer to what we asked: it may have acted */

@@ -587,6 +587,21 @@ static void a_key_that_stays_denied_keeps_to_itself(void **state)
     end();
 }
 
+/* Calls of their own would be denied too, and for thousands of locks they take longer than a lease. */
+static void a_denial_inside_the_script_splits_no_batch(void **state)
+{
+    (void)state;
+    rl_lock *locks[2];
+    begin_keeping(3, NULL);
+    keep_many(locks, 2, 10000);
+    net.servers[2].says_of_batches = "-ERR ACL failure in script: no permissions to run the 'pexpire' command\r\n";
+    for (int i = 0; i < 20; i++)
+        renew_all(locks, 2);
+    assert_true(net.servers[2].refused >= 20);
+    drop_all(locks, 2);
+    end();
+}
+
 /* What one call for both is denied, two calls are not (ACL selectors): the call for both is tried ever more seldom. */
 static void keys_that_are_denied_together(void **state)
 {
@@ -1735,6 +1750,7 @@ int main(void)
         cmocka_unit_test(a_renewal_that_waits_ends_with_its_try),
         cmocka_unit_test(a_denial_that_is_over_is_forgotten),
         cmocka_unit_test(a_key_that_stays_denied_keeps_to_itself),
+        cmocka_unit_test(a_denial_inside_the_script_splits_no_batch),
         cmocka_unit_test(keys_that_are_denied_together),
         cmocka_unit_test(batches_that_cannot_be_are_split_at_once),
         cmocka_unit_test(a_proxy_may_misroute_a_batch),
