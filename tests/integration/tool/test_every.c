@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_every.c - `run --every`: when it skips, retries and gives up, and for how long it keeps the lock. recipes.py runs the
  * manual's line through incidents. */
+#include "proxy.h"
 #include "tool.h"
 
 #define EVERY(period) "run", "--node-timeout", "3s", "--every", period
@@ -68,6 +69,66 @@ static void a_wait_for_a_reader_counts_towards_the_hold(void **state)
     ts_between(ts_pttl(server, "rl:read"), 299990 - (ts_mono_ms() - since), 298000);
 }
 
+static bool has_waiter(void *name)
+{
+    return ts_command_int(server, "ZCARD {rl:%s}:queue", (char *)name) == 1;
+}
+
+/* The job exits with 3. */
+static struct tool wait_behind_a_reader(char *name)
+{
+    ts_equal(run_tool("lock", "--shared", "-t", "10m", name), 0);
+    struct tool tool = start(EVERY("10m"), "-c", name, "exit 3");
+    ts_check(ts_eventually(SOON, has_waiter, name), "nobody waits for %s", name);
+    return tool;
+}
+
+/* If it left the queue in between, readers that overlap would keep it out for ever. */
+static void it_waits_behind_readers_until_a_winner_comes(void **state)
+{
+    char name[] = "queued";
+    struct tool tool = wait_behind_a_reader(name);
+
+    (void)state;
+    ts_equal(run_tool("lock", "--shared", "-t", "10m", "-w", "8s", name), 75);
+    ts_set_px(server, "rl:queued", "winner", 600000);
+    ts_equal(end_of(&tool), 0);
+}
+
+static void its_own_key_is_no_winner(void **state)
+{
+    char name[] = "orphan", value[200];
+    struct tool tool = wait_behind_a_reader(name);
+
+    (void)state;
+    expect(0, ":", "run", "-c", "label", "printf %s: \"${REDLATCH_LABEL%:*}\"");
+    (void)snprintf(value, sizeof value, "%032d:%.64s%d", 0, output, (int)tool.child.pid);
+    ts_set_px(server, "rl:orphan", value, 7000);
+    ts_equal(end_of(&tool), 3);
+}
+
+/* The winner's key ends before the retries would. */
+static void slow_servers_do_not_hide_a_winner(void **state)
+{
+    ts_server *servers[3];
+    ts_proxy *proxies[3];
+    char urls[300] = "";
+
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        proxies[i] = ts_proxy_to(servers[i] = ts_server_start(NULL));
+        ts_proxy_delay(proxies[i], TS_DOWN, 1100);
+        ts_set_px(servers[i], "rl:job", "winner", 50000);
+        (void)snprintf(urls + strlen(urls), sizeof urls - strlen(urls), "%s ", ts_proxy_url(proxies[i]));
+    }
+    output_of((const char *[]){TOOL, "run", "--every=10m", "--trust=all", "--urls", urls, "job", "false", NULL});
+    ts_check(!output_end || (output_end == 69 && strstr(output, "--node-timeout")), "status %d: %s", output_end, output);
+    for (int i = 0; i < 3; i++) {
+        ts_proxy_stop(proxies[i]);
+        ts_server_stop(servers[i]);
+    }
+}
+
 static void giving_up_is_never_success(void **state)
 {
     (void)state;
@@ -133,7 +194,8 @@ static void the_hold_uses_a_rotated_password(void **state)
     is_kept_for("rl:rotated", 300000, since);
 }
 
-TOOL_MAIN(5, "every", ts_test(a_grace_period_is_waited_out), ts_test(giving_up_is_never_success),
+TOOL_MAIN(7, "every", ts_test(it_waits_behind_readers_until_a_winner_comes), ts_test(its_own_key_is_no_winner),
+          ts_test(slow_servers_do_not_hide_a_winner), ts_test(a_grace_period_is_waited_out), ts_test(giving_up_is_never_success),
           ts_test(a_grace_period_may_hide_a_winner), ts_test(a_wait_for_a_reader_counts_towards_the_hold),
           ts_test(other_flags_are_refused), ts_test(a_holder_means_a_skip), ts_test(the_hold_is_half_a_period_up_to_an_hour),
           ts_test(the_hold_revives_nothing), ts_test(the_hold_uses_a_rotated_password))

@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 enum {
-    EVERY_CHECK_MS = 5000,    /* A host that retries looks for a holder this often. */
-    EVERY_MIN_HOLD_MS = 10000 /* So even a late winner keeps the lock for this long. */
+    EVERY_CHECK_MS = 3000,    /* A wait goes on for this long beside a key that may be the winner's. */
+    EVERY_MIN_HOLD_MS = 10000 /* Even a late winner keeps the lock until the waiting hosts have seen it. */
 };
 
 static inline int64_t every_retry_ms(int64_t period_ms)
