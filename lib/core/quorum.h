@@ -89,7 +89,6 @@ uint32_t rli_holding(const struct rli_terms *terms, const rli_instant *e, rli_in
 struct rli_answer {
     int outcome;            /* enum rl_node_outcome */
     bool denied;            /* an ERROR: it refused our credentials or a command */
-    bool in_script;         /* with `denied`: the script has run, and a command in it was refused */
     bool cross_slot;        /* an ERROR: it takes no request about several keys */
     bool unknown;           /* a failure that leaves open whether the request was carried out */
     bool died;              /* the connection broke before any byte of an answer came */
@@ -99,6 +98,7 @@ struct rli_answer {
     bool explains;          /* a refused attempt: holder_left, holder and taken are set */
     bool misrouted;         /* an ERROR: the URL is of the wrong kind for this server, a Sentinel or another shard of a cluster */
     uint8_t step;           /* enum rli_connection_step at which a connection has failed; 0 for the request's own failure */
+    bool in_script;         /* with `denied`: the script has run, and a command in it was refused */
     int sys_errno;          /* of a failure without a reply */
     rli_instant sent;       /* no later than the sending of the request's first byte; RLI_GONE if it was never sent */
     rli_instant at;         /* when the answer came; RLI_GONE if none did */

@@ -9,11 +9,11 @@
 #include <string.h>
 
 enum { since_shift = 16 };
-static const rli_span since_range = INT64_C(1) << (40 + since_shift); /* 834 days */
+static const rli_span since_mask = (INT64_C(1) << (40 + since_shift)) - 1; /* 834 days */
 
 void rli_lock_hold(rl_lock *lock, rli_instant now)
 {
-    uint64_t since = (uint64_t)rli_max((now % since_range) >> since_shift, 1);
+    uint64_t since = (uint64_t)rli_max((now & since_mask) >> since_shift, 1);
 
     if (lock->since || lock->since_high)
         return;
@@ -30,9 +30,9 @@ static rli_instant held_since(const rl_lock *lock)
 /* The start is stored modulo its range. The offset keeps an instant shortly before it from counting as a whole range after it. */
 static rli_span time_since(const rl_lock *lock, rli_instant now)
 {
-    const rli_span offset = since_range / 1024;
+    const rli_span offset = since_mask / 1024;
 
-    return (now - held_since(lock) + offset) % since_range - offset;
+    return ((now - held_since(lock) + offset) & since_mask) - offset;
 }
 
 rli_span rli_lock_held_for(const rl_lock *lock, rli_instant now)

@@ -20,7 +20,7 @@ bool rli_is_noscript(const struct rli_reply *reply)
 }
 
 /* A denial inside a script has no code of its own; the words changed with Redis 7.2. */
-static bool is_script_denial(const struct rli_reply *reply)
+RLI_COLD static bool is_script_denial(const struct rli_reply *reply)
 {
     return reply->type == RLI_ERROR &&
            (strstr(reply->text, "The user executing the script ") || strstr(reply->text, "ACL failure in script") ||
