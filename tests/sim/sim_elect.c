@@ -124,9 +124,10 @@ static void check_seen(struct office *office, const rl_leader *leader)
         violated("client %d sees a leader of term %lld, which there never was", office->client, (long long)leader->term);
 }
 
-/* V6: once all is quiet, the next leader comes soon after the last. */
+/* V6: once all is quiet, the next leader comes soon after the last. It is not quiet while requests still trickle in. */
 static void check_gap(void)
 {
+    led_at = led_at > net_trickle_end() ? led_at : net_trickle_end();
     if (quiet && !nature.hostile && client_present() > led_at + longest_gap)
         violated("nobody led for %lld ms", (long long)((client_present() - led_at) / MS));
     led_at = client_present();
@@ -376,7 +377,7 @@ void offices_quiet(void)
 
 int64_t offices_quiet_time(void)
 {
-    return longest_gap + 200 * MS;
+    return (net_trickle_end() > world_now ? net_trickle_end() - world_now : 0) + longest_gap + 200 * MS;
 }
 
 static void retire(void *arg)

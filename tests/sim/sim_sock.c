@@ -41,6 +41,7 @@ struct conn {
 static struct conn conns[MAX_CONNS];
 static int conn_count;
 static true_time stalled_until[MAX_HOSTS + 1], trickles_until[MAX_HOSTS + 1], cut_until[MAX_CLIENTS][MAX_HOSTS + 1];
+static true_time trickle_end;
 static struct segment *under_way;
 static struct path {
     int64_t up, down, connect, distance[MAX_CLIENTS];
@@ -72,6 +73,7 @@ void net_begin(void)
     memset(stalled_until, 0, sizeof stalled_until);
     memset(cut_until, 0, sizeof cut_until);
     memset(trickles_until, 0, sizeof trickles_until);
+    trickle_end = 0;
 }
 
 void net_end(void)
@@ -247,6 +249,9 @@ static void travel_in_pieces(struct conn *conn, bool to_server, const char *byte
         size -= piece;
     }
     travel(conn, to_server, bytes, size);
+    true_time last = to_server ? conn->up : conn->down;
+    if (trickles && last > trickle_end)
+        trickle_end = last;
 }
 
 ssize_t rli_sock_send(int fd, const void *bytes, size_t size)
@@ -397,6 +402,11 @@ void net_trickle(int server, int64_t length)
 {
     note("to and from server %d bytes come one by one for %lld ms", server, (long long)(length / MS));
     trickles_until[server] = world_now + length;
+}
+
+true_time net_trickle_end(void)
+{
+    return trickle_end;
 }
 
 bool net_is_whole(int conn)

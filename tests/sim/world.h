@@ -170,6 +170,7 @@ void net_distance(int client, int server, int64_t one_way);
 void net_mute(int server, int64_t length);    /* Its connections, and those made in that time, never deliver anything again. */
 void net_forget(int client);                  /* Its present connections never deliver anything again. */
 void net_trickle(int server, int64_t length); /* bytes come one by one, or nearly */
+true_time net_trickle_end(void);              /* when the last of those bytes arrives, which can be seconds later */
 bool net_is_whole(int conn);                  /* open on both ends, and all that the server said has been read */
 bool net_readable(int fd);
 bool net_connect_ended(int fd);
