@@ -91,7 +91,7 @@ static void it_waits_behind_readers_until_a_winner_comes(void **state)
 
     (void)state;
     ts_equal(run_tool("lock", "--shared", "-t", "10m", "-w", "8s", name), 75);
-    ts_set_px(server, "rl:queued", "winner", 600000);
+    ts_set_px(server, "rl:queued", "winner", 30000); /* It ends before the retries would. */
     ts_equal(end_of(&tool), 0);
 }
 
