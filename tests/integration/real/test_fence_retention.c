@@ -96,7 +96,7 @@ static void it_counts_from_when_the_clock_reaches_the_counter(void **state)
 
 static bool is_topped_up(void *lock)
 {
-    ts_equal(rl_extend(lock, LONG, NULL), RL_OK);
+    ts_check(rl_extend(lock, LONG, NULL) == RL_OK, "%s", rl_last_error());
     return ts_pttl(P3, "rl:job") > 0;
 }
 
@@ -111,6 +111,7 @@ static void a_top_up_obeys_it(void **state)
     for (int kind = 0; kind < KINDS; kind++) {
         rl_lock *lock = take_kind(client, (enum kind)kind);
         ts_check(ts_eventually(SOON, is_topped_up, lock), "the third server has not granted");
+        warm_up(client); /* The client must have read all three grants, or the loss of one key ends its lease. */
         ts_ok(P3, "DEL rl:job %s", counter);
         ts_check(ts_eventually(SOON, is_topped_up, lock), "not topped up");
         expires_in(P3, counter, HOUR_MS + RETENTION_MS);
