@@ -1,5 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* report.c - see report.h. */
+/* report.c - see report.h.
+ *
+ * --json=FILE writes one object with schema (1), library, repetitions, slices, results and goals.
+ * Each result has kind, scenario and case, and these fields, depending on its kind:
+ *
+ *   comparison  repetitions; variants, each with name, cycles_per_s, count, p50_us, p90_us, p99_us, p999_us, max_us,
+ *               and per cycle cpu_us and system_calls (null if not counted)
+ *   ratio       name, and min, median, max over the repetitions of the same case's comparison
+ *   latencies   name, count, p50_us to max_us
+ *   figure      name, value, unit
+ *   skipped     reason
+ *   failed      none; the scenario has no other results
+ *
+ * Each goal has id, what, relation ("at most", "at least"), goal, gate (or null), measured, met and gate_missed. */
 #include "report.h"
 
 #include <stdarg.h>

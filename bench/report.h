@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* report.h - what the bench says: tables on stdout as it goes, the goals at the end, and all of it as JSON (see README.md). */
+/* report.h - what the bench says: tables on stdout as it goes, the goals at the end, and all of it as JSON (see report.c). */
 #ifndef BENCH_REPORT_H
 #define BENCH_REPORT_H
 

@@ -6,6 +6,30 @@ Starts private servers, drives one small worker for each library (README.md) and
 the other. Run install.sh first. What cannot be run is skipped with the reason.
 """
 
+# The workers' protocol: `PROGRAM MODE URLS` connects and prints {"ready": true}. It then answers each line with one line of JSON.
+# An object with `error` alone means that the worker cannot continue.
+#
+#   cycle MS                 takes and releases one lock for that long: count, us, cpu_us, p50, p90, p99, errors, last_error
+#   set K MS                 the same with K locks in one call, all or none
+#   many K MS                the same with K locks at once
+#   contend W MS HOLD_US     the same with W waiters for one lock; latencies are of hand-offs, and at_us is the time of the start
+#   take KEY TTL_MS WAIT_MS  takes a lock and keeps it: held, error
+#   release                  releases it: released, error
+#   quit                     exits
+#
+# --json writes date, cores, settings, versions (by name), goals (id, goal, measured, verdict) and peers (by id). A peer has name,
+# version, and skipped (a reason) or scenarios. N is the number of servers. Times are in microseconds unless a name says otherwise.
+#
+#   uncontended-N, set8-N        ratio (median, min, max of p50 / redlatch's), rate (per second), p50, p90, p99, errors,
+#                                and per cycle cpu_us and commands
+#   apart-N                      the same, without commands
+#   many-1                       the same, with throughput_ratio and cpu_ratio (theirs / redlatch's) instead of ratio
+#   contended2-N, contended16-N  the same, with of_ideal; ratio compares the hand-offs per second
+#   crash-N                      seconds (median; null if not within 20 s), min, max
+#   restart-1                    away_s (from the kill until the server answers), granted_again_s (null if not within 6 s),
+#                                holder_told, holder_error
+#   stopped-N                    healthy_p50, seconds, and either hangs or count, p50, p99, errors
+
 import argparse
 import json
 import os
@@ -494,7 +518,7 @@ def goals(results):
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[1])
-    parser.add_argument("--json", metavar="FILE", help="write all figures there (README.md)")
+    parser.add_argument("--json", metavar="FILE", help="write all figures there (see the top of this file)")
     parser.add_argument("--only", metavar="NAME,...", help="only these peers; redlatch is measured anyhow")
     parser.add_argument("--scenarios", metavar="NAME,...", help="only scenarios whose names begin so")
     parser.add_argument("--quick", action="store_true", help="2 short repetitions: whether it runs, not what it measures")

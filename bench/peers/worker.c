@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* worker.c - see worker.h and README.md. */
+/* worker.c - see worker.h and run.py. */
 #include "worker.h"
 
 #include <pthread.h>
@@ -350,7 +350,7 @@ static void do_release(struct worker *worker)
 int worker_main(int argc, char **argv, const struct peer *peer)
 {
     if (argc != 3) {
-        fprintf(stderr, "usage: %s MODE URLS, then commands on stdin (see bench/peers/README.md)\n", argv[0]);
+        fprintf(stderr, "usage: %s MODE URLS, then commands on stdin (see bench/peers/run.py)\n", argv[0]);
         return 2;
     }
     struct worker worker = {.peer = peer, .mode = argv[1], .urls = argv[2], .session = peer->open(argv[1], argv[2])};

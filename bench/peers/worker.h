@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* worker.h - what the C programs of the comparison share: the protocol that run.py speaks with every worker (README.md), threads, times.
+/* worker.h - what the C programs of the comparison share: the protocol that run.py speaks with every worker, threads, times.
  *
  * A program describes its library or service by one `struct peer` and calls worker_main. Nothing here knows what a lock is.
  */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// worker.go - what the Go programs of the comparison share: the protocol that run.py speaks with every worker (../README.md).
+// worker.go - what the Go programs of the comparison share: the protocol that run.py speaks with every worker.
 package main
 
 import (
@@ -189,7 +189,7 @@ func must(l locker, err error) locker {
 
 func runWorker(open opener) {
 	if len(os.Args) != 3 {
-		die(fmt.Errorf("usage: %s MODE URLS, then commands on stdin (see bench/peers/README.md)", os.Args[0]))
+		die(fmt.Errorf("usage: %s MODE URLS, then commands on stdin (see bench/peers/run.py)", os.Args[0]))
 	}
 	mode, urls := os.Args[1], strings.Split(os.Args[2], ",")
 	own := must(open(mode, urls))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// worker.js - what the Node programs of the comparison share: the protocol that run.py speaks with every worker (../README.md).
+// worker.js - what the Node programs of the comparison share: the protocol that run.py speaks with every worker.
 'use strict';
 
 const readline = require('node:readline');

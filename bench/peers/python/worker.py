@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What the Python programs of the comparison share: the protocol that run.py speaks with every worker (../README.md).
+"""What the Python programs of the comparison share: the protocol that run.py speaks with every worker.
 
 A program defines a class with `__init__(mode, urls)`, `acquire(key, ttl_ms, wait_ms)`, which returns a handle or raises, and
 `release(handle)`, which raises if the lock was not ours to the end; then it calls `run(Class)`.
@@ -125,7 +125,7 @@ def in_threads(bodies):
 
 def run(locker_class):
     if len(sys.argv) != 3:
-        sys.exit(f"usage: {sys.argv[0]} MODE URLS, then commands on stdin (see bench/peers/README.md)")
+        sys.exit(f"usage: {sys.argv[0]} MODE URLS, then commands on stdin (see bench/peers/run.py)")
     mode, urls = sys.argv[1], sys.argv[2].split(",")
     own = locker_class(mode, urls)
     held = None

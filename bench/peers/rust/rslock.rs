@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 //! rslock.rs - the worker for rslock on tokio, with its defaults (3 tries, random pauses of up to 200 ms, and then an error). The
-//! protocol that run.py speaks with every worker is in ../README.md.
+//! protocol that run.py speaks with every worker is at the top of that file.
 
 use rslock::{Lock, LockManager};
 use std::io::BufRead;
