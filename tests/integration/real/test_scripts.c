@@ -509,6 +509,21 @@ static void a_fencing_token_is_confirmed_only_with_every_name(void **state)
     ts_equal(ts_command_int(P1, "DEL lock0 lock1 lock2 fence0 fence1 fence2"), 6);
 }
 
+/* The server refuses writes, but the second lock needs none. */
+static void one_refused_renewal_spares_its_batch(void **state)
+{
+    ts_server *server = ts_server_start(NULL);
+
+    (void)state;
+    ts_set_px(server, "short", MINE, LONG);
+    ts_set_px(server, "long", MINE, 600000);
+    ts_ok(server, "CONFIG SET min-replicas-to-write 1");
+    assert_string_equal(
+        ts_command(server, "EVAL %s 2 short long " MINE " 60000 " MINE " 60000", rli_scripts[RLI_SCRIPT_RENEW].text),
+        "-1\n1\n" MINE);
+    ts_server_stop(server);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -521,6 +536,7 @@ int main(void)
         REAL_TEST(a_lock_is_given_with_a_proof),
         REAL_TEST(the_first_designation_stays),
         REAL_TEST(a_fencing_token_is_confirmed_only_with_every_name),
+        REAL_TEST(one_refused_renewal_spares_its_batch),
     };
     return REAL_RUN("scripts", tests);
 }

@@ -602,6 +602,22 @@ static void a_denial_inside_the_script_splits_no_batch(void **state)
     end();
 }
 
+static void a_lock_denied_inside_the_script_rejoins_its_batch(void **state)
+{
+    (void)state;
+    rl_lock *locks[2];
+    begin_keeping(3, NULL);
+    keep_many(locks, 2, 10000);
+    net.servers[2].says_of_renewal = "-ERR ACL failure in script: no permissions to run the 'pexpire' command\r\n";
+    renew_all(locks, 1);
+    assert_int_equal(net.servers[0].renewed, 1);
+    renew_all(locks, 2);
+    assert_int_equal(net.servers[0].renewed, 2);
+    assert_int_equal(net.servers[0].renewals, 1);
+    drop_all(locks, 2);
+    end();
+}
+
 /* What one call for both is denied, two calls are not (ACL selectors): the call for both is tried ever more seldom. */
 static void keys_that_are_denied_together(void **state)
 {
@@ -1751,6 +1767,7 @@ int main(void)
         cmocka_unit_test(a_denial_that_is_over_is_forgotten),
         cmocka_unit_test(a_key_that_stays_denied_keeps_to_itself),
         cmocka_unit_test(a_denial_inside_the_script_splits_no_batch),
+        cmocka_unit_test(a_lock_denied_inside_the_script_rejoins_its_batch),
         cmocka_unit_test(keys_that_are_denied_together),
         cmocka_unit_test(batches_that_cannot_be_are_split_at_once),
         cmocka_unit_test(a_proxy_may_misroute_a_batch),
