@@ -272,6 +272,21 @@ static void command_keeps_forking(void **state)
     }
 }
 
+/* The tool inherits a child from the shell. That one sees the file only if it was neither stopped nor killed. */
+static void an_older_child_is_spared(void **state)
+{
+    (void)state;
+    struct tool tool =
+        start_program("sh", "-c",
+                      "(while [ -d \"$JOURNALS\" ] && [ ! -e \"$JOURNALS/go\" ]; do sleep 0.05; done; echo spared) & "
+                      "exec $TOOL run -c older 'kill -KILL $PPID; sleep 600'");
+
+    await_text(&tool, "the command was killed");
+    ts_equal(run_with((const char *[]){"sh", "-c", ": >\"$JOURNALS/go\"", NULL}), 0);
+    await_text(&tool, "spared");
+    ts_equal(end_of(&tool), 70);
+}
+
 static void forking_command_loses_its_lock(void **state)
 {
     (void)state;
@@ -372,10 +387,10 @@ static void uses_only_a_delegated_cgroup(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {ts_test(proc_of_an_outer_namespace), ts_test(proc_hides_the_command),
-                                       ts_test(both_processes_stopped),     ts_test(uses_only_a_delegated_cgroup),
-                                       ts_test(command_keeps_forking),      ts_test(forking_command_loses_its_lock),
-                                       ts_test(refuses_without_proc),       ts_test(host_is_crowded)};
+    const struct CMUnitTest tests[] = {
+        ts_test(proc_of_an_outer_namespace),     ts_test(proc_hides_the_command), ts_test(both_processes_stopped),
+        ts_test(uses_only_a_delegated_cgroup),   ts_test(command_keeps_forking),  ts_test(an_older_child_is_spared),
+        ts_test(forking_command_loses_its_lock), ts_test(refuses_without_proc),   ts_test(host_is_crowded)};
 
     if (argc == 4 && strcmp(argv[1], "job") == 0)
         _exit(job(argv[2], (int)strtol(argv[3], NULL, 10)));
