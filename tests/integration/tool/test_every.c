@@ -24,7 +24,7 @@ static void is_kept_for(const char *key, int64_t ms, int64_t since)
 
 static void other_flags_are_refused(void **state)
 {
-    static const char *const flags[] = {"-n", "--nb", "-w1", "--timeout=forever", "--at-least=0", "--shared", "--permits=2"};
+    static const char *const flags[] = {"-n", "--nb", "-w1", "--timeout=forever", "--shared", "--permits=2"};
 
     (void)state;
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
@@ -32,6 +32,13 @@ static void other_flags_are_refused(void **state)
         expect(64, "cannot be combined", "run", flags[i], "--every=1m", "job", "true");
     }
     expect(64, "--every", EVERY("19s"), "job", "true");
+}
+
+static void the_help_of_lock_omits_it(void **state)
+{
+    (void)state;
+    expect(0, "--exit-busy", "help", "lock");
+    ts_check(!strstr(output, "--every"), "%s", output);
 }
 
 static void a_holder_means_a_skip(void **state)
@@ -46,6 +53,13 @@ static void a_holder_means_a_skip(void **state)
     ts_equal(end_of(&tool), 0);
 }
 
+static void it_has_no_effect_on_reentry(void **state)
+{
+    (void)state;
+    expect(3, "", "run", "--node-timeout", "3s", "nested", TOOL, EVERY("10m"), "--reenter", "-c", "nested", "exit 3");
+    ts_check(!ts_exists(server, "rl:nested"), "%s is held", "nested");
+}
+
 static void the_hold_is_half_a_period_up_to_an_hour(void **state)
 {
     int64_t since = ts_mono_ms();
@@ -57,6 +71,22 @@ static void the_hold_is_half_a_period_up_to_an_hour(void **state)
     is_kept_for("rl:nightly", 3600000, since);
     expect(0, "", EVERY("10m"), "--max-ttl", "30s", "limited", "true");
     is_kept_for("rl:limited", 300000, since);
+}
+
+static void at_least_lengthens_the_hold(void **state)
+{
+    static const char *const refused[] = {"0", "3599999ms", "1d"};
+    int64_t since = ts_mono_ms();
+
+    (void)state;
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        expect(64, "from 60m to less than 1d", "run", "--at-least", refused[i], "--every=1d", "job", "true");
+    expect(0, "", EVERY("1d"), "--at-least", "1h", "lowest", "true");
+    is_kept_for("rl:lowest", 3600000, since);
+    expect(0, "", EVERY("1d"), "--at-least", "86399999ms", "--max-ttl", "30s", "highest", "true");
+    is_kept_for("rl:highest", 86399999, since);
+    expect(0, "held by", EVERY("1d"), "--at-least", "86399999ms", "-v", "highest", "false");
+    ts_check(!strstr(output, "longer ttl"), "%s", output);
 }
 
 static void a_wait_for_a_reader_counts_towards_the_hold(void **state)
@@ -105,6 +135,19 @@ static void its_own_key_is_no_winner(void **state)
     (void)snprintf(value, sizeof value, "%032d:%.64s%d", 0, output, (int)tool.child.pid);
     ts_set_px(server, "rl:orphan", value, 7000);
     ts_equal(end_of(&tool), 3);
+}
+
+/* Two failed attempts have left a key each. */
+static void a_key_on_a_minority_is_no_winner(void **state)
+{
+    ts_servers three;
+
+    (void)state;
+    ts_servers_start(&three, 3, NULL);
+    ts_set_px(three.at[0], "rl:job", "one", 2000);
+    ts_set_px(three.at[1], "rl:job", "another", 2000);
+    expect(3, "", EVERY("10m"), "--trust=all", "--urls", three.urls, "-c", "job", "exit 3");
+    ts_servers_stop(&three);
 }
 
 /* The winner's key ends before the retries would. */
@@ -167,6 +210,16 @@ static void the_hold_revives_nothing(void **state)
     ts_check(!ts_exists(server, "rl:broken"), "%s is held", "broken");
 }
 
+/* The server's grace period is over for max_ttl, but not for a lock as long as the hold. */
+static void the_hold_needs_no_grace_period(void **state)
+{
+    int64_t since = ts_mono_ms();
+
+    (void)state;
+    expect(0, "", EVERY("10m"), "--prefix", "young:", "--trust", "strict", "-t", "5s", "--max-ttl", "5s", "job", "true");
+    is_kept_for("young:job", 300000, since);
+}
+
 static void write_urls(const char *path, const char *password)
 {
     FILE *file = fopen(path, "we");
@@ -195,7 +248,9 @@ static void the_hold_uses_a_rotated_password(void **state)
 }
 
 TOOL_MAIN(7, "every", ts_test(it_waits_behind_readers_until_a_winner_comes), ts_test(its_own_key_is_no_winner),
-          ts_test(slow_servers_do_not_hide_a_winner), ts_test(a_grace_period_is_waited_out), ts_test(giving_up_is_never_success),
-          ts_test(a_grace_period_may_hide_a_winner), ts_test(a_wait_for_a_reader_counts_towards_the_hold),
-          ts_test(other_flags_are_refused), ts_test(a_holder_means_a_skip), ts_test(the_hold_is_half_a_period_up_to_an_hour),
-          ts_test(the_hold_revives_nothing), ts_test(the_hold_uses_a_rotated_password))
+          ts_test(a_key_on_a_minority_is_no_winner), ts_test(slow_servers_do_not_hide_a_winner),
+          ts_test(a_grace_period_is_waited_out), ts_test(giving_up_is_never_success), ts_test(a_grace_period_may_hide_a_winner),
+          ts_test(a_wait_for_a_reader_counts_towards_the_hold), ts_test(other_flags_are_refused),
+          ts_test(the_help_of_lock_omits_it), ts_test(a_holder_means_a_skip), ts_test(it_has_no_effect_on_reentry),
+          ts_test(the_hold_is_half_a_period_up_to_an_hour), ts_test(at_least_lengthens_the_hold), ts_test(the_hold_revives_nothing),
+          ts_test(the_hold_needs_no_grace_period), ts_test(the_hold_uses_a_rotated_password))

@@ -16,15 +16,15 @@ static inline int64_t every_retry_ms(int64_t period_ms)
 }
 
 /* The limit lets a nightly job be run by hand during the day. */
-static inline int64_t every_hold_ms(int64_t period_ms)
+static inline int64_t every_default_hold_ms(int64_t period_ms)
 {
     return period_ms / 2 < 3600000 ? period_ms / 2 : 3600000;
 }
 
 /* The hold counts from the tool's start, so that a late grant does not take the next period. */
-static inline int64_t every_hold_end(int64_t period_ms, int64_t started_at, int64_t granted_at)
+static inline int64_t every_hold_end(int64_t hold_ms, int64_t started_at, int64_t granted_at)
 {
-    int64_t end = started_at + every_hold_ms(period_ms);
+    int64_t end = started_at + hold_ms;
 
     return end > granted_at + EVERY_MIN_HOLD_MS ? end : granted_at + EVERY_MIN_HOLD_MS;
 }
