@@ -1,8 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Each public header compiles alone without a warning, as C11 and as C++11 (.hpp: as C++17, with exceptions and without), and beside GNU
-# readline, which owns many rl_ names. There is no -I for them, since a vendored copy has none.
-# usage: headers.sh "CC" HEADER...
+# readline, which owns many rl_ names. As C++ it also follows Qt's keywords, and leaves them defined. There is no -I for the headers,
+# since a vendored copy has none.
+# usage: headers.sh "CC" HEADER...; those in lite/ are always checked
 set -eu
 cc=$1
 shift
@@ -18,6 +19,12 @@ compile() { # LANGUAGE STANDARD COMPILER: the includes come from stdin
     $3 -x "$1" -std="$2" $warnings $extra -fsyntax-only "$source" || { echo "failed: $3 -std=$2"; cat "$source"; exit 1; }
 }
 
+after_qt() { # INCLUDES: prints them between Qt's macros and a use of those
+    printf '#define %s\n' 'signals public' slots emit 'forever for (;;)' 'foreach(item, items) for (item : items)'
+    printf '%b' "$1"
+    echo 'struct Widget { signals: void done(); public slots: void run(int (&all)[1]) { forever foreach (int i, all) if (i) emit done(); } };'
+}
+
 cxx=
 for candidate in ${CXX:-} g++ clang++; do
     command -v "$candidate" >/dev/null && { cxx=$candidate; break; }
@@ -30,6 +37,9 @@ else
     echo 'skipped: no readline headers: not tried beside them'
 fi
 
+for header in "$(dirname "$0")"/../../lite/*.h; do
+    [ ! -e "$header" ] || set -- "$@" "$header"
+done
 for header in "$@"; do
     path=$(realpath "$header")
     name=$(basename "$header")
@@ -39,6 +49,7 @@ for header in "$@"; do
             [ -z "$cxx" ] || printf '#include <%s>\n' "$path" | compile c++ c++17 "$cxx $mode"
             [ -z "$cxx" ] || [ -z "$beside" ] || printf "$beside#include <%s>\n" "$path" | compile c++ gnu++17 "$cxx $mode"
         done
+        [ -z "$cxx" ] || after_qt "#include <$path>\n" | compile c++ c++17 "$cxx"
         echo "$name compiles"
         continue
     fi
@@ -60,6 +71,7 @@ for header in "$@"; do
         [ -z "$beside" ] || printf "$beside$use" | compile c gnu11 "$cc"
         [ -z "$beside" ] || printf "$before#include <$path>\n$beside" | compile c gnu11 "$cc"
         [ -z "$cxx" ] || printf "$use" | compile c++ c++11 "$cxx"
+        [ -z "$cxx" ] || after_qt "$use" | compile c++ c++11 "$cxx"
         [ -z "$cxx" ] || [ -z "$beside" ] || printf "$beside$use" | compile c++ gnu++11 "$cxx"
     }
     echo "$name compiles"
