@@ -654,15 +654,27 @@ static int64_t set_counters(const char *key)
     return atoll(text);
 }
 
+/* Newer servers release a brief lock with a command of their own, instead of a script. */
+static int64_t lock_calls(ts_server *server)
+{
+    return ts_calls(server, "evalsha") + ts_calls(server, "delifeq") + ts_calls(server, "delex");
+}
+
+static void check_calls(ts_server *server, int64_t calls)
+{
+    for (int64_t end = ts_mono_ms() + SOON; lock_calls(server) < calls && !ts_is_past(end);)
+        ts_sleep_ms(1);
+    ts_sleep_ms(20); /* for a call too many */
+    ts_equal(lock_calls(server), calls);
+    ts_equal(ts_calls(server, "eval"), 0);
+}
+
 /* A cycle that takes so many calls of that server. */
 static void check_cycle(rl_client *client, ts_server *server, int64_t calls)
 {
     ts_command(server, "CONFIG RESETSTAT");
     cycle(client, "f5");
-    await_calls(server, "evalsha", calls);
-    ts_sleep_ms(20);
-    ts_equal(ts_calls(server, "evalsha"), calls);
-    ts_equal(ts_calls(server, "eval"), 0);
+    check_calls(server, calls);
 }
 
 /* F5, and design 5: one confirmation, once. */
@@ -697,12 +709,8 @@ static void agreement_costs_nothing(void **state)
         ts_command(p.at[i], "CONFIG RESETSTAT");
     for (int i = 1; i <= 50; i++)
         ts_equal(cycle(client, "rounds"), before + i);
-    ts_sleep_ms(20);
-    for (int i = 0; i < p.count; i++) {
-        await_calls(p.at[i], "evalsha", 100);
-        ts_equal(ts_calls(p.at[i], "evalsha"), 100);
-        ts_equal(ts_calls(p.at[i], "eval"), 0);
-    }
+    for (int i = 0; i < p.count; i++)
+        check_calls(p.at[i], 100);
     rl_client_free(client);
 }
 
