@@ -307,6 +307,17 @@ static void measure_each_kind(struct scene *scene, const char *where, size_t lim
     print_message("%s: at most %zu bytes of stack\n", where, most);
 }
 
+/* Returns a client that has used the victim. */
+static rl_client *connected_client(const struct scene *scene)
+{
+    rl_client *client = client_with(scene->urls, &scene->options);
+    rl_lock *lock;
+
+    ts_equal(rl_acquire(client, "wait", SOON, LONG, &lock), RL_OK);
+    (void)rl_release(lock);
+    return client;
+}
+
 /* Measures with all servers, and again after the death of the victim. */
 static void measure(const char *where, const char *urls, const rl_tls *tls, ts_server *victim)
 {
@@ -323,6 +334,12 @@ static void measure(const char *where, const char *urls, const rl_tls *tls, ts_s
     }
     scene.rival = client_with(urls, &scene.options);
     measure_each_kind(&scene, where, limit);
+    rl_client_free(scene.rival);
+    rl_client_free(scene.client);
+
+    scene.options.node_timeout_ms = 300; /* Behind Sentinel and in a cluster, each call waits this long for a new primary. */
+    scene.client = connected_client(&scene);
+    scene.rival = connected_client(&scene);
     ts_server_kill(victim);
     scene.outage = true;
     measure_each_kind(&scene, "... during an outage", limit);
