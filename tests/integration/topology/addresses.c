@@ -24,6 +24,7 @@ static int start_stray(bool cluster)
     return source_port(other, 0);
 }
 
+/* In a cluster, each address of the name may lead to nodes that the client has never seen (T1). */
 static void a_useless_address_is_left(bool cluster)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinels = 1});
@@ -217,8 +218,7 @@ static void a_database_is_selected(bool cluster)
 }
 
 const struct topology_case address_cases[] = {
-    CASE(a_useless_address_is_left, SENTINEL | QUICK),
-    CASE(a_useless_address_is_left, CLUSTER),
+    CASE(a_useless_address_is_left, BOTH | QUICK),
     CASE(a_plain_url_leaves_useless_addresses, SENTINEL | QUICK),
     CASE(two_spellings_agree, SENTINEL),
     CASE(the_map_leads_through_nat, BOTH),
