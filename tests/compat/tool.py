@@ -282,6 +282,22 @@ def retention_is_inherited(old, new):
             expect(300000 < left_ms < 601000, f"the counter of {inner.name} inside {outer.name} stays for {left_ms} ms")
 
 
+def every_shares_its_hold(old, new):
+    """One version runs the job, which exits with 3, and the other skips it for that period."""
+    old.require("0.9", "--every")
+    later_hosts = [(0, []), (9, ["-E", "9"]), (64, ["--every", "19s"])]
+    later_hosts += [(64, [flag]) for flag in ("-n", "-w1", "--shared", "--permits=2", "--at-least=0")]
+    for winner, other in ((old, new), (new, old)):
+        with Servers(3) as servers:
+            for period, hold_ms, settings in (("10m", 300000, []), ("1d", 3600000, ["--max-ttl", "30s"])):
+                for version, status, flags in [(winner, 3, []), *((other, *each) for each in later_hosts)]:
+                    done = version.tool(servers, "run", "--every", period, *settings, *flags, "-c", period, "exit 3")
+                    what = f"--every {period} {flags} of {version.name}: {done.stderr}"
+                    expect_equal((done.returncode, bool(done.stderr)), (status, status in {9, 64}), what)
+                left_ms = sorted(map(int, servers.command("PTTL", f"rl:{period}")))[1]
+                expect(hold_ms - 60000 < left_ms <= hold_ms, f"{winner.name} keeps the lock for {left_ms} ms of {period}")
+
+
 CHECKS = [flags_are_accepted, scripts_see_the_same, config_keys_mean_the_same, sentinel_settings]
 CHECKS += [settings_are_inherited, handover_statuses, max_time_and_flock_spellings, bench_keeps_its_fields]
-CHECKS += [drill_keeps_its_verdicts, tcp_urls_and_bash, user_in_the_query, retention_is_inherited]
+CHECKS += [drill_keeps_its_verdicts, tcp_urls_and_bash, user_in_the_query, retention_is_inherited, every_shares_its_hold]
