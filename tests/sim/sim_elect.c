@@ -17,7 +17,8 @@ struct value { /* what a leader has proclaimed */
 static struct office {
     int client;
     rl_election *election;
-    int64_t lease; /* ms */
+    int64_t lease;             /* ms */
+    true_time backs_off_until; /* the end of its last long pause (FC5), less an ordinary one */
     /* The term, as its user knows it. */
     int64_t term;
     int last; /* the last event of it; 0 = there was none */
@@ -124,12 +125,28 @@ static void check_seen(struct office *office, const rl_leader *leader)
         violated("client %d sees a leader of term %lld, which there never was", office->client, (long long)leader->term);
 }
 
-/* V6: once all is quiet, the next leader comes soon after the last. It is not quiet while requests still trickle in. */
+/* It is not quiet while requests still trickle in. */
+static true_time gap_start(void)
+{
+    return rli_max(led_at, net_trickle_end());
+}
+
+/* A back-off postpones the next leader only while all candidates are in one. */
+static true_time gap_deadline(void)
+{
+    true_time first = RLI_NEVER;
+
+    for (int c = 0; c < nature.clients; c++)
+        if (offices[c].election)
+            first = rli_min(first, offices[c].backs_off_until);
+    return rli_max(gap_start(), first == RLI_NEVER ? 0 : first) + longest_gap;
+}
+
+/* V6: once all is quiet, the next leader comes soon after the last. */
 static void check_gap(void)
 {
-    led_at = led_at > net_trickle_end() ? led_at : net_trickle_end();
-    if (quiet && !nature.hostile && client_present() > led_at + longest_gap)
-        violated("nobody led for %lld ms", (long long)((client_present() - led_at) / MS));
+    if (quiet && !nature.hostile && client_present() > gap_deadline())
+        violated("nobody led for %lld ms", (long long)((client_present() - gap_start()) / MS));
     led_at = client_present();
 }
 
@@ -293,6 +310,22 @@ static void check_timer(const struct office *office)
         violated("client %d: the timer of its election is late", office->client);
 }
 
+/* FC5: after late answers, a candidate that finds no quorum may pause for up to 6.4 s. A pause that begins when a leader is already
+ * overdue is no excuse, so the deadline cannot recede for ever. */
+static void note_backoff(struct office *office)
+{
+    const rl_election *e = office->election;
+    true_time now = client_present();
+
+    if (!stands(office, RLI_ACQUIRE_SLEEPING) || (quiet && now > gap_start() + longest_gap))
+        return;
+    const struct rli_acquire *acquire = &e->standing->machine.acquire;
+    rli_span pause = rli_min(rli_until(acquire->wake, client_clock(office->client, now)), 6400 * MS);
+
+    if (acquire->verdict == RL_E_NO_QUORUM && e->engine->env->late_answers && pause > e->terms.retry_max)
+        office->backs_off_until = now + pause - e->terms.retry_max;
+}
+
 /* What its leader has heard to be noted, and what a look that has just begun has to find. */
 void office_turned(int client)
 {
@@ -302,6 +335,7 @@ void office_turned(int client)
     if (!herald)
         return;
     check_timer(office);
+    note_backoff(office);
     if (stands(office, RLI_ACQUIRE_PLACING)) /* it has just asked by itself, and hears the word too early to follow it */
         freed_at = 0;
     if (herald->heard && is_older(noted, (struct value){herald->saying_term, herald->heard}))
@@ -377,7 +411,7 @@ void offices_quiet(void)
 
 int64_t offices_quiet_time(void)
 {
-    return (net_trickle_end() > world_now ? net_trickle_end() - world_now : 0) + longest_gap + 200 * MS;
+    return gap_deadline() - world_now + 200 * MS;
 }
 
 static void retire(void *arg)
@@ -397,6 +431,8 @@ void offices_close(void)
 {
     int candidates = 0;
 
+    if (gap_deadline() > gap_start() + longest_gap) /* A back-off has moved the deadline meanwhile. */
+        world_run(rli_max(world_now, gap_deadline() + 200 * MS));
     for (int c = 0; c < nature.clients; c++)
         candidates += offices[c].election != NULL;
     if (candidates)
