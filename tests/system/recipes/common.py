@@ -27,9 +27,9 @@ def section(recipe, heading):
     return "".join(part for part in parts if part.startswith(f"-- {heading}"))
 
 
-def header_command(recipe):
-    """The shell command that a recipe's opening comment shows."""
-    return f"cd '{RECIPES}' && " + re.search(r"^-- {5}(.*)", (RECIPES / recipe).read_text(), re.MULTILINE)[1]
+def header_command(recipe, index=0):
+    """A shell command that a recipe's opening comment shows."""
+    return f"cd '{RECIPES}' && " + re.findall(r"^-- {5}(.*)", (RECIPES / recipe).read_text(), re.MULTILINE)[index]
 
 
 class Client:

@@ -130,6 +130,25 @@ def released_recipe(store, locks):
     yield "the database and the programs of 0.8 keep working"
 
 
+def updated_database(store, locks, version):
+    """The last command in the recipe's opening comment gives a released database the current checks."""
+    released = run("git", "-C", RECIPES, "show", f"{COMMITS[version]}:./{store.recipe}").stdout
+    if not released:
+        print(f"skipped: the recipe of {version} needs the git history", flush=True)
+        return
+    schema, example = released.split("-- [begin]")
+    database = "updated_" + version.replace(".", "_")
+    connect = f"\\c {database}\n"
+    store.query(f"CREATE DATABASE {database};\n{connect}{schema}")
+    output("sh", "-c", header_command(store.recipe, -1).replace("DATABASE", database), env=store.env)
+    store.query(f"{connect}CREATE TRIGGER added BEFORE UPDATE ON account EXECUTE FUNCTION fence_guard();")
+    store.query(f"{connect}{store.parameters.format('invoice-42', *locks.take('me'), 7)}--{example}")
+    unseen = "SET fence.resource = 'new'; SET fence.token = 1; SET fence.holder = 'me'; UPDATE account SET balance = 8;"
+    expect("never presented" in store.attempt(connect + unseen).stderr, "the trigger is not the current one")
+    expect_equal(store.query(f"{connect}SELECT balance FROM account;"), "7", "the balance")
+    yield f"the documented command updates a database of {version}"
+
+
 def postgresql(store, locks):
     yield errors_ignored(store, locks, "-v", "ON_ERROR_STOP=0", "-v", "ON_ERROR_ROLLBACK=on")
     earlier = store.statements("begin", locks.take("me"))
@@ -143,6 +162,8 @@ def postgresql(store, locks):
     yield read_after_the_wait(store, locks)
     yield behind_pgbouncer(store, locks)
     yield from released_recipe(store, locks)
+    for version in ("0.7", "0.8"):
+        yield from updated_database(store, locks, version)
     per_row = "CREATE TABLE t (n int); CREATE TRIGGER fenced BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fence_guard();"
     write = "SELECT fence_show('t', 1, 'me'); INSERT INTO t VALUES (7) RETURNING n;"
     expect_equal(store.query(f"BEGIN; {per_row} {write} ROLLBACK;"), "7", "the row")
