@@ -65,7 +65,8 @@ def restart(peer: Peer) -> str:
     result = figure(peer, "restart-1")
     if not result or "skipped" in result:
         return MISSING
-    return "kept" if result["granted_again_s"] is None else "regranted"
+    kept = "kept†" if peer["name"].startswith("redlatch") else "kept"
+    return kept if result["granted_again_s"] is None else "regranted"
 
 
 def stopped(peer: Peer) -> str:
@@ -110,6 +111,9 @@ def comparison(results: dict[str, Any]) -> Iterator[str]:
             "Held lock after a restart": restart,
         },
     )
+    yield "† The servers have no persistence. redlatch refuses a client that was connected before the restart, but grants the lock"
+    yield "to a new one unless `trust = strict` (`bench/survival.py BUILD_DIR restart`). Consul ran in memory."
+    yield ""
     yield "On five servers:"
     yield from table(
         peers,

@@ -66,6 +66,7 @@ extract() {
     sed -E "s/:6379\b/:$REDIS_PORT/g; s/:6380\b/:${SERVER_URLS[1]##*:}/g; s/:6381\b/:${SERVER_URLS[2]##*:}/g
         s/:6390\b/:${SERVER_URLS[3]##*:}/g; s|[$]HOME/[.]local|$PREFIX|g; s/^cc -Os /cc -O0 /
         s/--id ID /--id ${holder_id-} /" "$1" | awk -v directory="$work/blocks" '
+        !file && /^[|]/ { next } # The command in the table of editions is run by tests/lite.
         match($0, /(^|`)cc [a-z]+[.]c [^`]*/) { flags = substr($0, RSTART, RLENGTH); sub(/^`?cc [a-z]+[.]c (-o [a-z]+ )?/, "", flags) }
         /^ *```c$/ { pending[++blocks] = sprintf("%s/.%04d.c", directory, NR) }
         flags { for (; blocks; blocks--) print flags > pending[blocks] }
