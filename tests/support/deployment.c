@@ -391,7 +391,7 @@ static ts_member *add_member(ts_deployment *d, bool sentinel)
         add_option(&args, "--tls-cert-file", options->tls_cert);
         add_option(&args, "--tls-key-file", options->tls_key);
         add_option(&args, "--tls-ca-cert-file", options->tls_ca);
-        add_option(&args, "--tls-auth-clients", "no");
+        add_option(&args, "--tls-auth-clients", options->mutual_tls ? "yes" : "no");
         add_option(&args, "--tls-replication", "yes");
         add_option(&args, "--tls-cluster", "yes");
     }

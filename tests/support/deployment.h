@@ -29,6 +29,7 @@ typedef struct ts_deployment_options {
     const char *password;          /* of the data servers; it is part of `url`, so use only letters and digits */
     const char *sentinel_password; /* likewise */
     const char *tls_cert, *tls_key, *tls_ca; /* files; with them every announced port speaks TLS, and `url` is rediss+... */
+    bool mutual_tls;                         /* clients need a certificate */
     const char *const *args;                 /* more arguments for the data servers, NULL-terminated */
     int64_t skew_ms;                         /* by so much the clock of one member is ahead ... */
     int skewed_member;                       /* ... its index in `members`. The program must depend on test_clock */
