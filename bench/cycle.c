@@ -8,6 +8,7 @@
 #include "relay.h"
 #include "watch.h"
 
+#include "../tests/support/lite.h"
 #include "env/counters.h"
 
 enum { RAW, OURS, BARE, RAW_NO_WAIT, OURS_NO_WAIT, RAW_SECOND, VARIANTS };
@@ -153,6 +154,47 @@ static void raw_variant_free(const struct variant *variant)
         raw_majority_free(variant->arg);
 }
 
+static long lite_cycle(void *client)
+{
+    struct rl_lite_lock *lock;
+    if (rl_lite_acquire(client, "bench-lite", TTL_MS, 2 * TTL_MS, &lock) != RL_OK || rl_lite_release(lock) != RL_OK)
+        die("lite: %s", rl_lite_last_error());
+    return 1;
+}
+
+/* The lite edition, without fencing and with either source of tokens. */
+static void compare_lite(struct bench *bench, const struct nodes *nodes)
+{
+    static const struct {
+        const char *name, *ratio;
+        uint32_t fence;
+    } kinds[] = {{"lite", "lite / raw", RL_FENCE_NONE},
+                 {"lite, quorum fence", "lite, quorum fence / raw", RL_FENCE_QUORUM},
+                 {"lite, fence node", "lite, fence node / raw", RL_FENCE_NODE}};
+    struct comparison comparison = {.scenario = "cycle", .count = 4};
+    for (int i = 1; i < comparison.count; i++) {
+        struct rl_lite_client *client = ts_lite_client(nodes->urls, (struct ts_lite_options){.fence = kinds[i - 1].fence});
+        if (!client) { /* It refuses some URLs, and then does so for the first kind. */
+            report_skip(&bench->report, "cycle, lite", rl_lite_last_error());
+            return;
+        }
+        comparison.variants[i] = (struct variant){.name = kinds[i - 1].name, .step = lite_cycle, .arg = client};
+    }
+    comparison.variants[RAW] = raw_variant(nodes, false);
+    snprintf(comparison.label, sizeof comparison.label, "lite, N=%d, TCP", nodes->count);
+    measure(&comparison, &bench->effort);
+    report_comparison(&bench->report, &comparison);
+    for (int i = 1; i < comparison.count; i++) {
+        report_ratio(&bench->report, &comparison, kinds[i - 1].ratio, time_ratio(&comparison, i, RAW));
+        rl_lite_client_free(comparison.variants[i].arg);
+    }
+    if (nodes->count == 1)
+        report_goal(&bench->report, "P1", AT_MOST, 1.7, NO_GATE, time_ratio(&comparison, OURS, RAW).median,
+                    "lite edition, cycle on one server: ratio to raw hiredis");
+    raw_variant_free(&comparison.variants[RAW]);
+    comparison_free(&comparison);
+}
+
 static void cycle_case(struct bench *bench, int count, enum transport transport)
 {
     struct nodes nodes;
@@ -190,6 +232,8 @@ static void cycle_case(struct bench *bench, int count, enum transport transport)
     say_counts(ours.client);
     rl_client_free(bare.client);
     rl_client_free(ours.client);
+    if (transport == OVER_TCP)
+        compare_lite(bench, &nodes);
     nodes_close(&nodes);
 }
 

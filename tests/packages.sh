@@ -38,6 +38,7 @@ package_there() {
     pgbouncer) command -v pgbouncer || [ -x /usr/sbin/pgbouncer ] ;;
     nginx-dev) [ -e /usr/share/nginx/src/configure ] ;;
     postgresql-server-dev-all) ls /usr/include/postgresql/*/server/postgres.h ;;
+    iproute2) command -v ip ;;
     nftables) command -v nft ;;
     etcd-server) command -v etcd ;;
     libmariadb-dev) pkg-config --exists libmariadb ;;

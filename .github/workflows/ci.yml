@@ -11,7 +11,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: ${{ github.event_name == 'schedule' && 150 || 40 }}
     container:
       image: debian:12
       options: --privileged --init # the tests make network and process namespaces
@@ -22,9 +22,11 @@ jobs:
         with:
           fetch-depth: 0 # the compatibility gate builds the releases from the history
       - uses: mamba-org/setup-micromamba@v2
-      - name: Build and test with the newest tools
+      - name: Test with the newest tools, beside other lock libraries, and with every mutation
         if: github.event_name == 'schedule'
-        run: tests/run.sh toolchain
+        run: |
+          git config --global --add safe.directory "$PWD"
+          tests/run.sh --all toolchain fleet mutations
       - name: Run the checks
         if: github.event_name != 'schedule'
         run: |

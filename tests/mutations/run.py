@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-MUTABLE = ("lib", "tools", "include", "packaging")
+MUTABLE = ("lib", "lite", "tools", "include", "packaging")
 COPIED = (*MUTABLE, "tests", "share", "meson.build", "meson_options.txt", "LICENSE")
 SUFFIXES = (".c", ".h", ".hpp", ".lua", ".map", ".build", ".conf")
 MOST_SEEDS = 30000
@@ -71,9 +71,11 @@ class Sources:
     def mutated(self, mutation):
         """The new text of each file that the mutation changes."""
         changed = {}
+        is_lite = mutation.test.startswith("lite/")
+        edition = {path: text for path, text in self.dense.items() if (path.parts[0] == "lite") == is_lite}
         for old, new in mutation.edits:
             old = without_blanks(old)
-            places = [path for path, text in self.dense.items() for _ in range(text.count(old))]
+            places = [path for path, text in edition.items() for _ in range(text.count(old))]
             if len(places) != 1:
                 raise Failure(f"STALE: its old text occurs {len(places)} times: {old[:70]}")
             text = changed.get(places[0], self.text[places[0]])
@@ -115,6 +117,9 @@ class Sandbox:
         """Builds a test, and returns its command."""
         if test == "compat":  # it has builds of its own
             return [ROOT / "tests/compat/run.py", "--source", self.tree, "--build-dir", self.build.with_name("compat")]
+        if test.startswith("lite/"):
+            self.ninja("tests/lite/worker_lite", "tests/lite/worker_full", "tests/libtestclock.so")
+            return [ROOT / f"tests/lite/test_{test.removeprefix('lite/')}.py", self.build]
         program = "tests/sim/sim" if test == "sim" else "tests/test_" + test.replace("/", "_")
         if test.startswith("cpp/"):
             program = "tests/system/cpp/test_" + test.removeprefix("cpp/")
@@ -123,10 +128,13 @@ class Sandbox:
             targets += ["tests/libtestclock.so"]
         if test.startswith("tool/"):
             targets += ["tools/redlatch/redlatch"]
+        self.ninja(*targets)
+        return [self.build / program]
+
+    def ninja(self, *targets):
         done = subprocess.run(["ninja", "-C", self.build, *targets], capture_output=True, text=True, check=False)
         if done.returncode:
             raise Failure("DOES NOT COMPILE:\n" + done.stdout[-2000:] + done.stderr)
-        return [self.build / program]
 
 
 def run(program, *arguments, case=""):
@@ -215,15 +223,10 @@ def changed_functions(base):
     return [without_blanks("".join(re.findall(r"(?m)^[ +](.*\n)", hunk))) for hunk in hunks]
 
 
-def sample(mutations, base):
-    """The mutations in functions that have changed, and a twentieth that rotates with each commit."""
+def affected(mutations, base):
+    """The mutations in functions that have changed."""
     functions = changed_functions(base)
-    turn = int(git("rev-list", "--count", "HEAD") or 0) % 20
-    return [
-        each
-        for i, each in enumerate(mutations)
-        if i % 20 == turn or any(without_blanks(old) in function for old, _ in each.edits for function in functions)
-    ]
+    return [each for each in mutations if any(without_blanks(old) in function for old, _ in each.edits for function in functions)]
 
 
 def stale(mutations, sources):
@@ -262,7 +265,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these mutations")
     parser.add_argument("--check", action="store_true", help="only check that each old text occurs exactly once")
-    parser.add_argument("--since", metavar="COMMIT", help="only those in functions changed since COMMIT, and a rotating twentieth")
+    parser.add_argument("--since", metavar="COMMIT", help="only those in functions changed since COMMIT")
     parser.add_argument("--build-dir", type=Path, default=ROOT / "build/mutations")
     parser.add_argument("--jobs", type=int, default=1)
     options = parser.parse_args()
@@ -281,7 +284,7 @@ def main():
         print("SKIP: Lua 5.1 is not installed")
         return 77
     if options.since:
-        mutations = sample(mutations, options.since)
+        mutations = affected(mutations, options.since)
 
     missed = attempt_all(mutations, sources, options.build_dir.resolve(), options.jobs)
     if missed:

@@ -14,7 +14,8 @@ cd "$(dirname "$0")/../.."
 
 root=$PWD/.roots/trixie
 packages=gcc,libc6-dev,meson,ninja-build,pkg-config,libhiredis-dev,libevent-dev,libuv1-dev,libssl-dev,libcmocka-dev,liblua5.1-0-dev,redis-server,valkey-server
-suites=(--no-suite exhaustive --suite unit --suite sim --suite support --suite real --suite event --suite threads --suite hostile --suite tls --suite tool --suite cpp)
+suites=(--no-suite exhaustive --suite unit --suite sim --suite support --suite real --suite event --suite threads --suite hostile --suite tls --suite tool --suite cpp
+    --suite lite --no-suite storm --no-suite examples)
 
 # shellcheck source=tests/system/debian_root.sh
 . tests/system/debian_root.sh

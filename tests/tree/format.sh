@@ -9,7 +9,7 @@ for tool in clang-format-14 clang-format ''; do
     "$tool" --version 2>/dev/null | grep -q 'version 14\.' && break
 done
 failed=
-files=$(find include lib tests examples bench tools -name '*.[ch]' -o -name '*.[ch]pp')
+files=$(find include lib lite tests examples bench tools -name '*.[ch]' -o -name '*.[ch]pp')
 [ -n "$files" ] || { echo 'no sources to check'; exit 1; }
 # shellcheck disable=SC2086 # many files
 ! "$tool" --dry-run -Werror $files 2>/dev/null || exit 0

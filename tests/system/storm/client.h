@@ -26,5 +26,6 @@ enum { STORM_RESERVE = 1000 };     /* ms: the default of reserve_ms with these o
 
 void run_blocking(struct log *log, int client, const char *urls); /* one client, two threads */
 void run_event(struct log *log, int client, const char *urls);    /* one loop, many locks at once */
+void run_lite(struct log *log, const char *urls, bool ignores_data_loss);
 
 #endif

@@ -43,25 +43,33 @@ static int64_t end_of(const rl_lock *lock)
     return now + rl_lock_remaining_ms(lock) * 1000000;
 }
 
-struct claim *log_claim(struct log *log, enum storm_front front, int name, enum storm_mode mode, int64_t begun_ns,
-                        const rl_lock *lock)
+struct claim *log_add(struct log *log, const struct claim *noted)
 {
-    int64_t from = boot_ns(), until = end_of(lock);
     uint64_t i = atomic_fetch_add(&log->count, 1);
     if (i >= STORM_MAX_CLAIMS)
         return NULL;
     struct claim *claim = &log->claims[i];
-    claim->name = name;
+    claim->name = noted->name;
     claim->pid = getpid();
-    claim->front = front;
-    claim->mode = mode;
-    claim->permit = rl_lock_permit(lock);
-    claim->begun_ns = begun_ns;
-    claim->fence = rl_lock_fence(lock);
-    atomic_store(&claim->until_ns, until);
-    claim->from_ns = from;
-    atomic_fetch_add(&log->by_front[front], 1);
+    claim->front = noted->front;
+    claim->mode = noted->mode;
+    claim->permit = noted->permit;
+    claim->begun_ns = noted->begun_ns;
+    claim->fence = noted->fence;
+    atomic_store(&claim->until_ns, noted->until_ns);
+    claim->from_ns = noted->from_ns;
+    atomic_fetch_add(&log->by_front[noted->front], 1);
     return claim;
+}
+
+struct claim *log_claim(struct log *log, enum storm_front front, int name, enum storm_mode mode, int64_t begun_ns,
+                        const rl_lock *lock)
+{
+    struct claim noted = {.front = front, .name = name, .mode = mode, .begun_ns = begun_ns, .from_ns = boot_ns()};
+    noted.until_ns = end_of(lock);
+    noted.permit = rl_lock_permit(lock);
+    noted.fence = rl_lock_fence(lock);
+    return log_add(log, &noted);
 }
 
 bool log_has_claims(struct log *log, uint64_t least)

@@ -56,6 +56,7 @@ uint64_t log_random(struct log *log); /* a number that no other process gets */
 /* A successful acquisition has returned that was called at begun_ns. NULL if the log is full. */
 struct claim *log_claim(struct log *log, enum storm_front front, int name, enum storm_mode mode, int64_t begun_ns,
                         const rl_lock *lock);
+struct claim *log_add(struct log *log, const struct claim *noted); /* the same for a lock of the lite edition */
 void log_heard(struct log *log, int client, int64_t begun_ns, const rl_report *report);
 void log_extended(struct claim *claim, const rl_lock *lock);
 void log_end(struct claim *claim); /* the holder stops acting: it begins to release the lock, or was told that it is lost */

@@ -3,8 +3,10 @@
  * at random. No two of them may ever claim the same lock at the same time, and fencing tokens rise.
  *
  * usage: storm [--seconds=50] [--seed=N] [--clients=6] [--least=100] [--wipe=0] [--forget=0] [--steps=0] [--servers=5]
- *              [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0] [--lag=0]
+ *              [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0] [--lag=0] [--lite=0]
  *   --least   each of the two fronts has to make so many claims; the storm goes on for up to a minute longer for that
+ *
+ *   --lite    1: the blocking clients are those of the lite edition. 2: the same, but they ignore data loss. Goes with --wipe and --forget
  *
  *   --sharing 1: writers, readers and permits contend: never a writer beside anybody, never more permits than there are
  *
@@ -55,6 +57,7 @@ struct storm {
     struct victim server[STORM_SERVERS], client[STORM_CLIENTS];
     pid_t pid[STORM_CLIENTS];
     int clients;
+    int64_t lite;
     bool wipe;   /* killed servers come back without their memory */
     bool forget; /* ... or with an old one, and some are flushed */
     int done[9]; /* how often each thing was done */
@@ -91,6 +94,8 @@ static void start_client(struct storm *storm, int i)
         ts_become_far_client(true);
     if (i % 2)
         run_event(storm->log, i, storm->urls);
+    else if (storm->lite)
+        run_lite(storm->log, storm->urls, storm->lite == 2);
     else
         run_blocking(storm->log, i, storm->urls);
     _exit(0);
@@ -438,7 +443,7 @@ int main(int argc, char **argv)
     int64_t sentinel = 0, cluster = 0, faults = FAULTS_ALL, sharing = 0, lag = 0;
     for (int i = 1; i < argc; i++) {
         if (number(argv[i], "--sentinel=", &sentinel) || number(argv[i], "--cluster=", &cluster) ||
-            number(argv[i], "--sharing=", &sharing) || number(argv[i], "--lag=", &lag) ||
+            number(argv[i], "--sharing=", &sharing) || number(argv[i], "--lag=", &lag) || number(argv[i], "--lite=", &storm.lite) ||
             (number(argv[i], "--faults=", &faults) && faults < FAULT_SETS))
             continue;
         if (number(argv[i], "--seconds=", &seconds) || number(argv[i], "--seed=", &seed) ||
@@ -448,7 +453,7 @@ int main(int argc, char **argv)
         fprintf(
             stderr,
             "usage: %s [--seconds=50] [--seed=N] [--clients=6] [--least=100] [--wipe=0] [--forget=0] [--steps=0] [--servers=5]\n"
-            "       [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0] [--lag=0]\n",
+            "       [--sentinel=1 | --cluster=1] [--faults=0] [--sharing=0] [--lag=0] [--lite=0]\n",
             argv[0]);
         return 2;
     }

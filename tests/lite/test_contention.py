@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Threads and clients of both editions that contend for one lock."""
+
+import random
+import subprocess
+
+from fixtures import (
+    AUTO,
+    BUILD,
+    BUSY,
+    NODE,
+    QUEUE,
+    QUORUM,
+    STRICT,
+    Client,
+    Proxy,
+    Server,
+    await_key,
+    await_turns,
+    check_claims,
+    servers,
+    until,
+    used_servers,
+)
+from runner import case, case_with, main
+
+
+@case_with([1], [3])
+def release_wakes_the_queue(count):
+    """The waiter would look by itself only after 30 s."""
+    nodes = servers(count)
+    a, b = Client(nodes), Client(nodes, "full", check_ms=600000)
+    a("acquire job 600000 0")
+    await_key(nodes)
+    b.send("acquire job 600000 80000")
+    until(lambda: any(node("EXISTS", QUEUE) for node in nodes))
+    for node in nodes:
+        if node("EXISTS", QUEUE):
+            node("ZADD", QUEUE, 1, "1 rl:redlatch-wake:0000000000000000\n1000")  # a dead waiter ahead
+    a("release")
+    assert b.expect().took < 20000
+
+
+@case
+def distant_waiter_gets_a_head_start():
+    node = Server()
+    a, b = Client([node], retry_min_ms=60000, retry_max_ms=60000), Client([Proxy(node, 0.02)], "full")
+    a("acquire job 60000 0")
+    a("release")
+    assert a("acquire job 60000 50000").took < 40000, "it paused although nobody waits"
+    b.send("acquire job 60000 5000")
+    await_key([node], QUEUE)
+    a.send("release\nacquire job 60000 2000")
+    a.expect()
+    a.expect(BUSY)
+    b.expect()
+
+
+@case
+def looping_client_leaves_turns_to_a_distant_waiter():
+    """With the default pause, and a round trip of 2 ms."""
+    nodes = used_servers(1)
+    clients = [Client(nodes, fence=QUORUM), Client([Proxy(nodes[0], 0.001)], "full", fence=QUORUM)]
+    clients[0]("contend 1 60000 10 0")
+    await_turns(clients[:1], 1)
+    clients[1]("contend 1 60000 1 50")
+    await_turns(clients, 15)
+    check_claims(clients)
+
+
+@case
+def readers_of_the_tool():
+    node = Server()
+    a = Client([node])
+    tool = [BUILD / "tools/redlatch/redlatch", "run", "--urls", node.url, "--shared", "job", "--", "cat"]
+    with subprocess.Popen(tool, stdin=subprocess.PIPE) as reader:
+        await_key([node])
+        a("acquire job 30000 0", BUSY)
+    assert reader.returncode == 0
+    a("acquire job 30000 30000")
+    with subprocess.Popen(tool, stdin=subprocess.DEVNULL) as reader:
+        await_key([node], QUEUE)
+        a("release")
+    assert reader.returncode == 0
+
+
+@case
+def threads_share_a_client():
+    a = Client(servers(3), fence=QUORUM, retry_max_ms=5)
+    a("contend 8 60000 0 1")
+    await_turns([a], 300)
+    check_claims([a])
+
+
+@case_with([1, QUORUM, STRICT], [3, NODE, AUTO], [5, QUORUM, AUTO], [5, NODE, STRICT])
+def mixed_fleet_through_faults(count, fence, trust):
+    """The storm has more faults, but neither a designated server nor "auto". That needs a server that keeps its canary."""
+    nodes = used_servers(count, "--appendonly", "yes" if trust == AUTO else "no")
+    options = {"fence": fence, "trust": trust, "node_timeout_ms": 250, "retry_max_ms": 5}
+    clients = [Client(nodes, edition, **options) for edition in ("lite", "lite", "full")]
+    for client in clients:
+        client("contend 1 400 30 40")
+    choice = random.Random(count)
+    for fault in Server.restart, lambda node: node("FLUSHALL"), lambda node: node("CLIENT", "KILL", "TYPE", "normal"):
+        await_turns(clients, 2)
+        for node in choice.sample(nodes, count // 2 + 1):
+            fault(node)
+    await_turns(clients, 2)
+    check_claims(clients)
+
+
+main()

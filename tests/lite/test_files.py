@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""The two files as users get them: alone in a directory, and beside the full library."""
+
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+from fixtures import BUILD, ROOT, cleanup, directory, used_servers
+from runner import Skip, case, case_with, main
+
+LITE, FULL = '#include "redlatch_lite.h"\n', "#include <redlatch.h>\n"
+WITH_LITE = ["redlatch_lite.c", "-lhiredis", "-pthread"]
+WITH_FULL = [f"-I{ROOT}/include", f"-L{BUILD}/lib", f"-Wl,-rpath,{BUILD}/lib", "-lredlatch"]
+
+
+def copy_the_files():
+    cleanup.callback(os.chdir, ROOT)
+    os.chdir(directory())
+    for name in "redlatch_lite.c", "redlatch_lite.h":
+        shutil.copy(ROOT / "lite" / name, name)
+
+
+def build(source, *arguments, compiler="cc"):
+    """Returns what the compiler says."""
+    if not shutil.which(compiler):
+        raise Skip(f"{compiler} is not installed")
+    Path("app.c").write_text(source)
+    done = subprocess.run([compiler, "-Wall", "-Wextra", "app.c", *arguments], capture_output=True, text=True, check=False)
+    assert done.stderr or done.returncode == 0
+    return done.stderr
+
+
+def output(*command):
+    return subprocess.check_output(command, text=True, timeout=60)
+
+
+@case_with(["gcc"], ["clang"])
+def programs_of_the_readme(compiler):
+    copy_the_files()
+    first, second = re.findall(r"(?s)```c\n(.*?)```", (ROOT / "README.md").read_text())
+    second = FULL + "#include <stdio.h>\nint main(void) {\n" + second + "rl_client_free(client); return rc; }\n"
+    for source, count, expected in (first, 1, r"locked\nok\n"), (second, 3, r"token \d{16}\n"):
+        nodes = used_servers(count)
+        for i, node in enumerate(nodes):
+            source = source.replace(f"redis://127.0.0.1:{6379 + i}", node.url)
+        assert re.findall(r"redis://[\w.:]+", source) == [node.url for node in nodes]
+        source = source.replace("<redlatch.h>", '"redlatch_lite.h"')
+        assert not (said := build(source, "-Os", *WITH_LITE, compiler=compiler)), said
+        assert re.fullmatch(expected, output("./a.out"))
+        assert sum(node.calls("del") > 1 for node in nodes) > count / 2
+        size = int(output("size", "a.out").split()[6])
+        print(size, "bytes of text")
+        assert size <= 30000
+
+
+@case
+def example():
+    copy_the_files()
+    assert not (said := build((ROOT / "examples/lite.c").read_text(), *WITH_LITE)), said
+    said = output("./a.out", ",".join(node.url for node in used_servers(3)), "job")
+    assert re.fullmatch(r"(step \d with token \d{16}\n){3}", said), said
+
+
+@case
+def mistakes_do_not_build():
+    copy_the_files()
+    program = "int main(void) { rl_options options; rl_options_init(&options); return (int)options.%s; }\n"
+    assert "quorum" in build(LITE + program % "quorum", "-c")
+    assert "rl_lite_options_init" in build(LITE + program % "fence", *WITH_FULL)
+    assert "undefined" in build(FULL + program % "fence", WITH_FULL[0], *WITH_LITE)
+    assert "not both" in build(FULL + LITE, "-c", WITH_FULL[0])
+    assert "error" in build(LITE + FULL, "-c", WITH_FULL[0])
+    assert not build(LITE + program % "fence", "-c", compiler="g++")
+
+
+@case
+def same_constants_defaults_and_texts():
+    copy_the_files()
+    header = Path("redlatch_lite.h").read_text()
+    values = re.findall(r"\bRL_[A-Z_]+", header) + [f"o.{name}" for name in re.findall(r"(?m)^    u?int\d+_t (\w+);", header)]
+    program = "#include <stdio.h>\nint main(void) { rl_options o; rl_options_init(&o); puts(o.prefix);\n"
+    program += "".join(f'printf("{value} %lld\\n", (long long){value});\n' for value in values)
+    program += "for (int i = RL_E_FORKED; i <= RL_LOST; i++) puts(rl_strstatus(i)); }\n"
+    assert not build(LITE + program, *WITH_LITE, "-o", "lite") and not build(FULL + program, *WITH_FULL, "-o", "full")
+    assert output("./lite") == output("./full")
+
+
+@case
+def symbols():
+    copy_the_files()
+    output("cc", "-c", "redlatch_lite.c")
+    defined = output("nm", "-g", "--defined-only", "redlatch_lite.o").split()[2::3]
+    assert len(defined) == 11 and all(name.startswith("rl_lite_") for name in defined), defined
+    forbidden = r"\b(f?printf|f?puts|perror|stderr|_?exit|abort|__assert_fail|signal|sigaction|pthread_create)\b"
+    assert not re.findall(forbidden, output("nm", "-u", "redlatch_lite.o"))
+
+
+@case
+def length():
+    for name, limit in ("redlatch_lite.c", 1150), ("redlatch_lite.h", 150):
+        lines = (ROOT / "lite" / name).read_text().splitlines()
+        assert len(lines) <= limit and max(map(len, lines)) <= 100, name
+
+
+@case
+def scripts_pass_the_linter():
+    if not shutil.which("luacheck"):
+        raise Skip("luacheck is not installed")
+    copy_the_files()
+    program = """#include "redlatch_lite.c"
+        int main(void) {
+            rl_client *client;
+            rl_options options;
+            rl_options_init(&options);
+            options.fence = RL_FENCE_QUORUM;
+            if (rl_client_new("unix:///unused", &options, &client, NULL) != RL_OK) return 1;
+            printf("do %s end do %s end", client->script, lua_release);
+        }"""
+    assert not build(program, *WITH_LITE[1:])
+    Path("scripts.lua").write_text(output("./a.out"))
+    # 431: the parameters of the actions have the names of the script's arguments.
+    subprocess.check_call("luacheck scripts.lua --std lua51 --ignore 431 --read-globals redis KEYS ARGV".split())
+
+
+main()

@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Acquiring, extending and releasing, also beside full clients; and what is refused."""
+
+import re
+import time
+
+from fixtures import (
+    AUTO,
+    BUSY,
+    CLOSED,
+    INVALID,
+    KEY,
+    LOST,
+    NO_QUORUM,
+    NODE,
+    QUORUM,
+    TOO_SLOW,
+    UNSUPPORTED,
+    Client,
+    Proxy,
+    Server,
+    cleanup,
+    servers,
+    until,
+    used_servers,
+)
+from runner import case, each_edition, each_pair, main
+
+
+@each_pair
+def exclusion_and_rising_fences(one, two):
+    for count, fence in (1, QUORUM), (1, NODE), (3, QUORUM), (3, NODE):
+        nodes, last = used_servers(count), 0
+        a, b = Client(nodes, one, fence=fence), Client(nodes, two, fence=fence)
+        for holder, other in (a, b), (b, a), (a, b):
+            answer = holder("acquire job 100000 30000")
+            assert answer.fence > last and 50000 < answer.remaining <= 98998, answer
+            last = answer.fence
+            other("acquire job 100000 0", BUSY)
+            assert holder("extend 200000").remaining > 150000
+            assert holder("extend 50000").remaining > 150000
+            assert sum(node("PTTL", KEY) > 150000 for node in nodes) > count / 2
+            holder("release")
+        cleanup.close()
+
+
+@each_pair
+def late_holder_harms_nobody(one, two):
+    nodes = servers(1)
+    a, b = Client(nodes, one), Client(nodes, two)
+    a("acquire job 200 30000")
+    b("acquire job 60000 30000")
+    assert a("extend 60000", LOST).remaining <= 0
+    a("release", LOST)
+    b("release")
+
+
+@each_edition
+def replaced_key_is_lost(edition):
+    for commands in ["extend 90000", "release"], ["release"]:
+        nodes = servers(3)
+        a = Client(nodes, edition)
+        a("acquire job 60000 0")
+        for node in nodes[:2]:
+            node("SET", KEY, "other", "PX", 50000)
+        for command in commands:
+            assert a(command, LOST).remaining <= 0
+        assert all(0 < node("PTTL", KEY) <= 50000 for node in nodes[:2])
+
+
+@case
+def half_is_no_quorum():
+    nodes = used_servers(4)
+    for node in nodes[:2]:
+        node("SET", KEY, "other")
+    Client(nodes)("acquire job 60000 0", BUSY)
+    until(lambda: all(node.calls("del") == 2 for node in nodes[2:]), 10)
+    for node in nodes[:2]:
+        node.kill()
+    Client(nodes)("acquire job 60000 0", NO_QUORUM)
+
+
+@case
+def each_attempt_has_a_new_token():
+    node, sent = Server(), []
+    node("SET", KEY, "other")
+    proxy = Proxy(node)
+    proxy.hooks["up"] = lambda data: sent.append(data) or data
+    a = Client([proxy])
+    a.send("acquire job 60000 -1")
+    until(lambda: node.calls("set") > 4)
+    node("DEL", KEY)
+    a.expect()
+    tokens = re.findall(rb"\ntake\r\n\$\d+\r\n([0-9a-f]{32})", b"".join(sent))
+    assert len(set(tokens)) == len(tokens) > 2
+
+
+@case
+def slow_reply_shortens_the_lease():
+    proxy = Proxy(Server())
+    a = Client([proxy], drift_ppm=0)
+    a("cycles 1")
+    proxy.delay = 0.1
+    a("acquire other 150 0", TOO_SLOW)
+    assert a("acquire job 60000 0").remaining < 59800
+    assert a("extend 90000").remaining < 89800
+    a("extend 150", TOO_SLOW)
+
+
+@case
+def late_extension_revives_nothing():
+    node = Server()
+    proxy = Proxy(node)
+    a = Client([proxy])
+    a("acquire job 1000 30000")
+    proxy.once("down", lambda data: time.sleep(1) or data)
+    assert a("extend 60000", LOST).remaining == 0
+    a("release", LOST)
+    assert not node("EXISTS", KEY)
+
+
+@case
+def restart_starts_a_grace_period():
+    node = Server()
+    Client([node])("cycles 1")
+    node("SAVE")
+    node.restart()
+    assert "grace" in Client([node])("acquire job 60000 0", BUSY).error
+
+
+@each_edition
+def fork_and_free(edition):
+    a = Client(servers(1), edition)
+    a("acquire job 60000 0")
+    a("fork")
+    a("extend 60000")
+    a("free")
+    a("extend 60000", CLOSED)
+    a("release", CLOSED)
+
+
+@case
+def wrong_options_are_named():
+    wrong = {
+        "node_timeout_ms": 0,
+        "cleanup_timeout_ms": -1,
+        "retry_min_ms": 201,
+        "retry_max_ms": 600001,
+        "min_validity_ms": 0,
+        "fence": 4,
+        "fence_node": 1,
+        "trust": 4,
+        "max_ttl_ms": -1,
+        "drift_ppm": 500001,
+        "prefix": "x" * 129,
+    }
+    for name, value in wrong.items():
+        answer = Client("unix:///unused", **{name: value}).made
+        assert answer.status == INVALID and f" {name} " in answer.error, answer
+
+
+@case
+def wrong_urls():
+    wrong = """redis:// redis://a:0 redis://a:65536 redis://a/x redis://secret@a redis://:secret%0@a redis://:%00@a redis://u:secret
+        redis://a,redis://A:6379/1 unix:// unix://a unix:///a,unix:///a redis://::1 redis://[::1 redis://[] redis://[::1]x""".split()
+    for urls in *wrong, "", "unix:///" + "a" * 107, ",".join(f"redis://a:{i + 1}" for i in range(33)):
+        answer = Client(urls).made
+        assert answer.status == INVALID and "secret" not in answer.error, (urls, answer)
+
+
+@case
+def refusals_point_to_the_full_library():
+    urls = "rediss://a redis+sentinel://a/b redis+cluster://a redis://a?db=1 unix:///a?db=1 redis://a;redis://b".split()
+    answers = [Client(url).made for url in urls]
+    answers += [Client("unix:///unused", prefix="{a}").made, Client(servers(1))("acquire a{b} 1000 0", UNSUPPORTED)]
+    assert all(answer.status == UNSUPPORTED and "full library" in answer.error for answer in answers), answers
+
+
+@case
+def limits_of_names_and_times():
+    a = Client(servers(1), prefix="x" * 128, max_ttl_ms=31536000000, trust=AUTO, fence=QUORUM)
+    for words in "redlatch-trust 1000 0", " 1000 0", "a 9 0", "a 31536000001 0", "a 1000 -2", "x" * 513 + " 1000 0":
+        a("acquire " + words, INVALID)
+    a(f"acquire {'x' * 512} 31536000000 {2**63 - 1}")
+    a("extend 31536000000")
+    a("release")
+
+
+main()

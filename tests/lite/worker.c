@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: MIT */
+/* worker.c - a client that the cases of this folder drive. It is built once with each edition, which shows that only the include differs.
+ *
+ * usage: worker URLS [OPTION=VALUE]...
+ * It answers rl_client_new, and then each command on standard input, with "STATUS FENCE REMAINING-MS TOOK-MS LAST-ERROR". */
+#ifdef LITE
+#include "redlatch_lite.h"
+#else
+#include <redlatch.h>
+#endif
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { MAX_THREADS = 8, MAX_FD = 64 };
+
+static rl_client *client;
+static rl_lock *held;
+static struct {
+    pthread_t threads[MAX_THREADS];
+    long long count, ttl, hold, rest;
+    atomic_bool stop;
+} contenders;
+
+static long long now_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return now.tv_sec * 1000000LL + now.tv_nsec / 1000;
+}
+
+static long long next_number(char **words)
+{
+    return strtoll(strsep(words, " "), NULL, 10);
+}
+
+static void set_option(rl_options *options, char *value)
+{
+    const char *name = strsep(&value, "=");
+#define NUMBER(field)                                                                                                              \
+    if (strcmp(name, #field) == 0) {                                                                                               \
+        options->field = (__typeof__(options->field))next_number(&value);                                                          \
+        return;                                                                                                                    \
+    }
+    NUMBER(node_timeout_ms)
+    NUMBER(cleanup_timeout_ms)
+    NUMBER(retry_min_ms)
+    NUMBER(retry_max_ms)
+    NUMBER(min_validity_ms)
+    NUMBER(max_ttl_ms)
+    NUMBER(drift_ppm)
+    NUMBER(fence)
+    NUMBER(fence_node)
+    NUMBER(trust)
+#ifndef LITE
+    NUMBER(check_ms)
+#endif
+    if (strcmp(name, "prefix") != 0)
+        abort();
+    options->prefix = value;
+}
+
+/* Prints "claim FROM-US UNTIL-US FENCE WAITED-US", for a time that is never longer than the library promised. */
+static void take_turn(rl_lock *lock, long long asked)
+{
+    long long from = now_us();
+    long long until = from + 1000 * rl_lock_remaining_ms(lock);
+    poll(NULL, 0, (int)contenders.hold);
+    long long done = now_us();
+    printf("claim %lld %lld %lld %lld\n", from, done < until ? done : until, (long long)rl_lock_fence(lock), from - asked);
+    (void)!rl_release(lock);
+}
+
+static void *contend(void *unused)
+{
+    long long asked = now_us();
+    while (!contenders.stop) {
+        rl_lock *lock;
+        if (rl_acquire(client, "job", contenders.ttl, 2000, &lock) != RL_OK)
+            continue;
+        take_turn(lock, asked);
+        poll(NULL, 0, (int)contenders.rest);
+        asked = now_us();
+    }
+    return unused;
+}
+
+/* contend THREADS TTL HOLD REST */
+static void start_contenders(char *words)
+{
+    contenders.stop = false;
+    contenders.count = next_number(&words);
+    contenders.ttl = next_number(&words);
+    contenders.hold = next_number(&words);
+    contenders.rest = next_number(&words);
+    for (int i = 0; i < contenders.count; i++)
+        if (pthread_create(&contenders.threads[i], NULL, contend, NULL) != 0)
+            abort();
+}
+
+static void stop_contenders(void)
+{
+    contenders.stop = true;
+    while (contenders.count > 0)
+        pthread_join(contenders.threads[--contenders.count], NULL);
+}
+
+/* acquire NAME TTL WAIT */
+static int acquire(char *words)
+{
+    const char *name = strsep(&words, " ");
+    long long ttl = next_number(&words);
+    rl_lock_free(held);
+    return rl_acquire(client, name, ttl, next_number(&words), &held);
+}
+
+static int run_cycles(long long count)
+{
+    int status = RL_OK;
+    while (count-- > 0 && status == RL_OK) {
+        rl_lock *lock;
+        status = rl_acquire(client, "cycle", 60000, 0, &lock);
+        if (status == RL_OK)
+            status = rl_release(lock);
+    }
+    return status;
+}
+
+static int use_in_child(void)
+{
+    rl_lock *other;
+    int status = -1;
+    if (fork() == 0)
+        _exit(rl_acquire(client, "other", 1000, 0, &other) != RL_E_FORKED || rl_extend(held, 1000, NULL) != RL_E_FORKED ||
+              rl_lock_remaining_ms(held) != 0 || rl_release(held) != RL_E_FORKED);
+    wait(&status);
+    return status;
+}
+
+static int count_delaying_sockets(void)
+{
+    int count = 0;
+    for (int fd = 3, on; fd < MAX_FD; fd++)
+        if (getsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, &(socklen_t){sizeof on}) == 0)
+            count += !on;
+    return count;
+}
+
+static int obey(char *words)
+{
+    const char *command = strsep(&words, " \n");
+    int status = RL_OK;
+    if (strcmp(command, "acquire") == 0) {
+        status = acquire(words);
+    } else if (strcmp(command, "extend") == 0) {
+        status = rl_extend(held, next_number(&words), NULL);
+    } else if (strcmp(command, "release") == 0) {
+        status = rl_release(held);
+        held = NULL;
+    } else if (strcmp(command, "free") == 0) {
+        rl_client_free(client);
+        client = NULL;
+    } else if (strcmp(command, "shut") == 0) { /* the next write raises SIGPIPE */
+        for (int fd = 3; fd < MAX_FD; fd++)
+            shutdown(fd, SHUT_WR);
+    } else if (strcmp(command, "nagle") == 0) {
+        status = count_delaying_sockets();
+    } else if (strcmp(command, "fork") == 0) {
+        status = use_in_child();
+    } else if (strcmp(command, "cycles") == 0) {
+        status = run_cycles(next_number(&words));
+    } else if (strcmp(command, "contend") == 0) {
+        start_contenders(words);
+    } else if (strcmp(command, "stop") == 0) {
+        stop_contenders();
+    } else if (strcmp(command, "status") != 0) {
+        abort();
+    }
+    return status;
+}
+
+static void answer(int status, long long begun)
+{
+    printf("%d %lld %lld %lld %s\n", status, (long long)rl_lock_fence(held), (long long)rl_lock_remaining_ms(held),
+           (now_us() - begun) / 1000, status == RL_OK ? "-" : rl_last_error());
+}
+
+int main(int argc, char **argv)
+{
+    char line[2048];
+    rl_options options;
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    rl_options_init(&options);
+    for (int i = 2; i < argc; i++)
+        set_option(&options, argv[i]);
+    answer(rl_client_new(argv[1], &options, &client, NULL), now_us());
+    while (fgets(line, sizeof line, stdin)) {
+        long long begun = now_us();
+        answer(obey(line), begun);
+    }
+    stop_contenders();
+    rl_lock_free(held);
+    rl_client_free(client);
+    return 0;
+}
