@@ -157,7 +157,7 @@ static void raw_variant_free(const struct variant *variant)
 static long lite_cycle(void *client)
 {
     struct rl_lite_lock *lock;
-    if (rl_lite_acquire(client, "bench-lite", TTL_MS, 2 * TTL_MS, &lock) != RL_OK || rl_lite_release(lock) != RL_OK)
+    if (rl_lite_acquire(client, "bench-lite", 10000, 20000, &lock) != RL_OK || rl_lite_release(lock) != RL_OK)
         die("lite: %s", rl_lite_last_error());
     return 1;
 }

@@ -55,10 +55,12 @@ def silent_minority_delays_nothing():
     in_time(a("cycles 100").took, 1000)
     a("acquire job 60000 0")
     a("extend 60000")
-    Client(nodes, node_timeout_ms=600000)("acquire job 60000 0", BUSY)
-    a.close()
+    b = Client(nodes, node_timeout_ms=600000, cleanup_timeout_ms=600000)
+    b("acquire job 60000 0", BUSY)
+    b("free")
     nodes[0].resume()
-    until(lambda: "connected_clients:2\r" in nodes[0]("INFO", "clients"))
+    nodes[1].kill()
+    a("cycles 1")
     assert nodes[0].calls("eval") < 30, "requests have piled up"
 
 

@@ -163,7 +163,9 @@ def wrong_options_are_named():
 @case
 def wrong_urls():
     wrong = """redis:// redis://a:0 redis://a:65536 redis://a/x redis://secret@a redis://:secret%0@a redis://:%00@a redis://u:secret
-        redis://a,redis://A:6379/1 unix:// unix://a unix:///a,unix:///a redis://::1 redis://[::1 redis://[] redis://[::1]x""".split()
+        redis://a,redis://A:6379/1 unix:// unix://a unix:///a,unix:///a redis://::1 redis://[::1 redis://[] redis://[::1]x
+        redis://a,, ,redis://a redis://a,,redis://b unix:///a|redis://:secret@b redis://:p@a:1redis://:p@b:2 unix:///a@b/c
+        redis://a: redis://u:@a redis://:%0a@a redis://[a] redis://[::1%lo]""".split()
     for urls in *wrong, "", "unix:///" + "a" * 107, ",".join(f"redis://a:{i + 1}" for i in range(33)):
         answer = Client(urls).made
         assert answer.status == INVALID and "secret" not in answer.error, (urls, answer)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Dropped packets and the real resolver, in namespaces of their own. Clients have the default node timeout."""
+"""Dropped packets and the real resolver, in namespaces of their own."""
 
 import os
 import re
@@ -9,9 +9,11 @@ import socket
 import struct
 import subprocess
 import sys
+import time
 
 from fixtures import (
     NO_QUORUM,
+    OK,
     QUORUM,
     TRUST_ALL,
     Client,
@@ -81,6 +83,22 @@ def packet_loss():
     check_claims(clients)
 
 
+@case
+def slow_connect_leaves_no_key():
+    """The request for the third server stays unwritten until the next call, for longer than a silence may last."""
+    nodes = servers(3)
+    drop(f"tcp dport {nodes[2].port}")
+    a = Client(nodes, trust=TRUST_ALL, node_timeout_ms=250)
+    a("acquire job 60000 30000")
+    heal()
+    time.sleep(2.1)
+    until(lambda: "connected_clients:2\r" in nodes[2]("INFO", "clients"))
+    drop(f"tcp dport {nodes[2].port} tcp flags syn")
+    a("release", OK, NO_QUORUM)
+    heal()
+    until(lambda: nodes[2].calls("del") > 0, 10)
+
+
 class NameServer:
     """Answers the C library's queries for the names in `addresses`, and is silent about all others."""
 
@@ -120,9 +138,10 @@ def real_resolver():
     ignored = names.ignored
     a("cycles 5")
     assert names.ignored == ignored > 0, "a server that is not needed was looked up again"
-    nodes[0].kill()
+    nodes[0]("CONFIG", "SET", "maxmemory", 1)
     names.addresses["c"] = "127.0.0.2"
     a("cycles 1", NO_QUORUM)
+    assert "refused" in a("cycles 1", NO_QUORUM).error
     names.addresses["c"] = "127.0.0.1"
     a("cycles 1")
 

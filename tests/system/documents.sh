@@ -42,7 +42,7 @@ complain() {
 
 # The reader's directory: a copy of the source tree, with the files that the examples mention.
 mkdir "$work/tree" "$work/blocks"
-cp -r LICENSE README.md CHANGELOG.md meson.build meson_options.txt docs examples include lib packaging share tools "$work/tree"
+cp -r LICENSE README.md CHANGELOG.md meson.build meson_options.txt docs examples include lib lite packaging share tools "$work/tree"
 mv "$SSL_CERT_FILE" "$work/tree/ca.crt"
 unset SSL_CERT_FILE
 printf '#!/bin/sh\necho ran >>report.log\n' | tee "$work/tree/poll.sh" >"$work/tree/report.sh"
