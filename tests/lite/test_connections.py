@@ -124,7 +124,7 @@ def logins():
     node("ACL", "SETUSER", "locks", "-info")
     Client(url)("acquire job 60000 0", AUTH)
     node("CONFIG", "SET", "requirepass", "secret")
-    Client([node])("cycles 1", AUTH)
+    assert "login" in Client([node])("cycles 1", AUTH).error
     Client(node.url.replace("//", "//:secret@"))("cycles 1")
 
 
@@ -217,8 +217,8 @@ def errors_that_are_reworded():
     a("cycles 1")
     proxy.once("down", lambda _: b"-ERR you said secret\r\n")
     assert "secret" not in a("acquire job 60000 0", NO_QUORUM).error
-    cluster = mock(b"-CROSSSLOT Keys in request don't hash to the same slot\r\n" * 2)
-    assert "full library" in Client(cluster)("cycles 1", NO_QUORUM).error
+    for error in b"-CROSSSLOT Keys in request don't hash to the same slot\r\n", b"-ERR unknown command 'EVAL'\r\n":
+        assert "full library" in Client(mock(error * 2))("cycles 1", NO_QUORUM).error
 
 
 @case
