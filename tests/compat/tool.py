@@ -64,6 +64,8 @@ def flags_are_accepted(old, new):
         expect(flags, f"the help of {command} lists no flags")
         for short, long, kind in flags:
             values = [[SAMPLES.get(each, each)] for each in kind.split("|")] if kind else [[]]
+            if long == "--every":
+                values = [["20s"]]  # its shortest period
             for words in ([flag, *value, "--help"] for flag in filter(None, [short, long]) for value in values):
                 check_flag(new, command, *words)
 
