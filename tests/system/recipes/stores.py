@@ -149,7 +149,13 @@ class Redis:
         with Client("redis-cli", "-s", self.server.sockets[0]) as client:
             client.send(*(("MULTI\n" + write, "QUEUED") if inside else ("PING\n", "PONG")))
             client.stop()
-            yield lambda: not client.finish("EXEC\n" if inside else write).stdout.startswith("FENCED")
+
+            def resume():
+                done = client.finish("EXEC\n" if inside else write)
+                expect(done.stdout == "0" or done.stdout.startswith("FENCED"), f"neither accepted nor refused: {done}")
+                return done.stdout == "0"
+
+            yield resume
 
 
 class File:
