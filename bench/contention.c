@@ -339,14 +339,16 @@ static void pairs(struct bench *bench, struct nodes *nodes)
         }
         report_goal(&bench->report, "P17", AT_LEAST, 1, NO_GATE, taken[in_turn][0] / taken[in_turn][1],
                     "N=%d, 2 of 3 names, contended%s: locks/s, by polling", nodes->count, in_turn ? ", in turn" : "");
+        report_caption(&bench->report, "N=%d, 2 of 3 names, contended%s: throughput / polling clients", nodes->count,
+                       in_turn ? ", in turn" : "");
     }
     double of_single = contention_case(bench, nodes, &single).taken, of_ring = ring_limit(bench, nodes, &single);
     char label[96];
     snprintf(label, sizeof label, "N=%d, 2 of 3 names, contended", nodes->count);
     printf("\n");
-    report_figure(&bench->report, "contention", label, "limit: raw ring, by polling", of_ring / taken[0][1], "");
-    report_figure(&bench->report, "contention", label, "limit: one name, by polling", of_single / taken[0][1], "");
-    report_figure(&bench->report, "contention", label, "locks/s, by one name", taken[0][0] / of_single, "");
+    report_rate_figure(&bench->report, "contention", label, "limit: raw ring, by polling", of_ring / taken[0][1]);
+    report_rate_figure(&bench->report, "contention", label, "limit: one name, by polling", of_single / taken[0][1]);
+    report_rate_figure(&bench->report, "contention", label, "locks/s, by one name", taken[0][0] / of_single);
 }
 
 /* Where a lock may be given for all of its ttl, the next holder does not have to claim it. */
@@ -370,13 +372,14 @@ static void with_work(struct bench *bench, struct nodes *nodes, double of_two)
     char label[96];
     snprintf(label, sizeof label, "N=%d, 16 clients, 5 ms hold", nodes->count);
     printf("\n");
-    report_figure(&bench->report, "contention", label, "limit: raw ring, share of ideal", of_ring * HOLD_MS / 1000, "");
-    report_figure(&bench->report, "contention", label, "locks/s, by the raw ring", outcome.taken / of_ring, "");
+    report_rate_figure(&bench->report, "contention", label, "limit: raw ring, share of ideal", of_ring * HOLD_MS / 1000);
+    report_rate_figure(&bench->report, "contention", label, "locks/s, by the raw ring", outcome.taken / of_ring);
     if (bench->quick)
         return;
     outcome = contention_case(bench, nodes, &(struct scene){.count = 256, .clients = 16, .hold_ms = HOLD_MS});
     report_goal(&bench->report, "P8", AT_LEAST, 0.95, NO_GATE, outcome.hand_offs / of_two,
                 "N=%d, 256 waiters, 5 ms hold: hand-offs/s, by those of 2", nodes->count);
+    report_caption(&bench->report, "N=%d, 256 waiters, 5 ms hold: rate of hand-offs / 2 waiters", nodes->count);
 }
 
 /* From the call of a release until the next one holds, where the network is most of that. To one place: the rest is the work of scripts. */

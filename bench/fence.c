@@ -46,8 +46,10 @@ static void one_server(struct bench *bench)
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", cost);
     report_ratio(&bench->report, &comparison, "ours, fenced, bare / raw, the same scripts", ratio);
     report_goal(&bench->report, "P3", AT_MOST, 1.20, NO_GATE, cost.median, "fenced cycle on one server: ratio to no fence");
+    report_caption(&bench->report, "1 server, fencing: cycle time / without fencing");
     report_goal(&bench->report, "P3", AT_MOST, 1.03, NO_GATE, ratio.median,
                 "with bare options: ratio to raw hiredis, same scripts");
+    report_caption(&bench->report, "1 server, fencing, bare options: cycle time / raw with the same scripts");
     rl_client_free(bare.client);
     comparison_free(&comparison);
     raw_blocking_free(raw);
@@ -63,18 +65,25 @@ static void five_near(struct bench *bench)
         return;
     struct our_cycle fenced = {fenced_client(nodes.urls, false), OUR_NAME, 0},
                      plain = {client_or_die(nodes.urls, NULL), "bench-nofe", 0};
+    raw_majority *raw = raw_majority_new(nodes.at, 5, RAW_KEY, true);
+    enum { FENCED, PLAIN, RAW };
     struct comparison comparison = {
         .scenario = "fence",
         .label = "N=5, TCP",
-        .count = 2,
-        .variants = {{.name = "ours, fenced", .step = our_cycle, .arg = &fenced},
-                     {.name = "ours, not fenced", .step = our_cycle, .arg = &plain}},
+        .count = 3,
+        .variants = {[FENCED] = {.name = "ours, fenced", .step = our_cycle, .arg = &fenced},
+                     [PLAIN] = {.name = "ours, not fenced", .step = our_cycle, .arg = &plain},
+                     [RAW] = {.name = "raw, not fenced", .step = raw_majority_cycle, .arg = raw}},
     };
     measure(&comparison, &bench->effort);
     report_comparison(&bench->report, &comparison);
-    struct spread cost = time_ratio(&comparison, 0, 1);
+    struct spread cost = time_ratio(&comparison, FENCED, PLAIN), ratio = time_ratio(&comparison, FENCED, RAW);
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", cost);
+    report_ratio(&bench->report, &comparison, "ours, fenced / raw, not fenced", ratio);
     report_goal(&bench->report, "P3", AT_MOST, 1.35, NO_GATE, cost.median, "fenced cycle on five servers: ratio to no fence");
+    report_caption(&bench->report, "5 servers, fencing: cycle time / without fencing");
+    report_summary(&bench->report, ratio.median, "5 servers, fencing: cycle time / raw without fencing");
+    raw_majority_free(raw);
     comparison_free(&comparison);
     rl_client_free(fenced.client);
     rl_client_free(plain.client);
@@ -129,6 +138,7 @@ static void five_servers(struct bench *bench)
     struct spread ratio = time_ratio(&comparison, 1, 2);
     report_ratio(&bench->report, &comparison, "ours, fenced / ours, not fenced", ratio);
     report_goal(&bench->report, "P3", AT_MOST, 1.04, NO_GATE, ratio.median, "1 ms away: quorum fence on five, ratio to no fence");
+    report_caption(&bench->report, "5 servers, fencing, 1 ms away: cycle time / without fencing");
     comparison_free(&comparison);
     count_scripts(bench, &nodes);
     raw_majority_free(raw);

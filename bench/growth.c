@@ -239,6 +239,8 @@ static void tell(struct bench *bench, const char *kind, const long sizes[SIZES],
         /* Whoever looks at each of the others needs 50 times as long; a busy machine, up to twice. */
         report_goal(&bench->report, "P12", AT_MOST, 1.5, NO_GATE, worst, "%s with up to %ld others %s, by that with %ld",
                     probe_names[probe], sizes[SIZES - 1], kind, sizes[0]);
+        report_caption(&bench->report, "%s with up to %ld others %s: CPU time / with %ld", probe_names[probe], sizes[SIZES - 1],
+                       kind, sizes[0]);
     }
 }
 

@@ -136,31 +136,39 @@ static void judge(struct bench *bench, const struct comparison *comparison, int 
 {
     struct report *report = &bench->report;
     struct spread rate = rate_ratio(comparison, OURS, RAW), bare = rate_ratio(comparison, BARE, RAW);
-    report_ratio(report, comparison, "throughput, ours / raw", rate);
-    report_ratio(report, comparison, "throughput, ours, bare / raw", bare);
+    report_rate_ratio(report, comparison, "throughput, ours / raw", rate);
+    report_rate_ratio(report, comparison, "throughput, ours, bare / raw", bare);
     if (native) {
         struct spread by_native = rate_ratio(comparison, OURS, native);
-        report_ratio(report, comparison, "throughput, raw, native release / raw", rate_ratio(comparison, native, RAW));
-        report_ratio(report, comparison, "throughput, ours / raw, native release", by_native);
-        if (outstanding == 256 && count == 1)
+        report_rate_ratio(report, comparison, "throughput, raw, native release / raw", rate_ratio(comparison, native, RAW));
+        report_rate_ratio(report, comparison, "throughput, ours / raw, native release", by_native);
+        if (outstanding == 256 && count == 1) {
             report_goal(report, "P6", AT_LEAST, 0.85, NO_GATE, by_native.median,
                         "256 outstanding: throughput, by raw with the native release");
+            report_caption(report, "1 server, 256 concurrent: throughput / raw with the native release");
+        }
     }
     if (outstanding == 256 || outstanding == 1024) {
         report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, NO_GATE, rate.median,
                     "%d outstanding, %d server%s: throughput, by epoll by hand", outstanding, count, count == 1 ? "" : "s");
+        report_caption(report, "%d server%s, %d concurrent: throughput / raw", count, count == 1 ? "" : "s", outstanding);
         report_goal(report, "P6", AT_LEAST, count == 1 ? 1.3 : 1.2, NO_GATE, bare.median, "the same with bare options");
+        report_caption(report, "%d server%s, %d concurrent, bare options: throughput / raw", count, count == 1 ? "" : "s",
+                       outstanding);
     }
     if (extra && outstanding > 1) {
         struct spread fenced = rate_ratio(comparison, extra, RAW);
-        report_ratio(report, comparison, "throughput, ours, fenced / raw", fenced);
+        report_rate_ratio(report, comparison, "throughput, ours, fenced / raw", fenced);
         report_goal(report, "P3", AT_LEAST, native ? 0.69 : 0.72, NO_GATE, fenced.median,
                     "256 outstanding: fenced, by raw without a fence, no worse than 0.4");
+        report_caption(report, "%d server%s, %d concurrent, fencing: throughput / raw without fencing", count,
+                       count == 1 ? "" : "s", outstanding);
     } else if (extra) {
         struct spread blocking = time_ratio(comparison, OURS, extra);
         report_ratio(report, comparison, "time, ours / ours, blocking", blocking);
         report_goal(report, "P6", AT_MOST, 1.08, NO_GATE, blocking.median,
                     "1 outstanding, %d server%s: time, by the blocking cycle", count, count == 1 ? "" : "s");
+        report_caption(report, "%d server%s, async API: cycle time / blocking API", count, count == 1 ? "" : "s");
     }
 }
 
@@ -238,7 +246,7 @@ static double throughput_with(struct bench *bench, struct nodes *nodes, const ch
     measure(&comparison, &bench->effort);
     report_comparison(&bench->report, &comparison);
     struct spread rate = rate_ratio(&comparison, 0, 1);
-    report_ratio(&bench->report, &comparison, "throughput, with / without", rate);
+    report_rate_ratio(&bench->report, &comparison, "throughput, with / without", rate);
     comparison_free(&comparison);
     ours_free(&with);
     ours_free(&without);
@@ -253,6 +261,7 @@ static void features(struct bench *bench, struct nodes *nodes)
     options.trust = RL_TRUST_AUTO;
     report_goal(&bench->report, "P16", AT_LEAST, 1, NO_GATE, throughput_with(bench, nodes, "trust auto", &options, &bare, 128),
                 "128 outstanding: throughput with trust auto, by that without");
+    report_caption(&bench->report, "1 server, 128 concurrent, restart detection: throughput / bare options");
 }
 
 /* A cycle on one server wakes the loop at least twice, once for each reply. */
@@ -286,6 +295,8 @@ static void descriptor_case(struct bench *bench, struct nodes *nodes, int outsta
     report_comparison(&bench->report, &comparison);
     double cpu = (double)of[0].cpu_ns / (double)of[0].cycles / ((double)of[1].cpu_ns / (double)of[1].cycles);
     report_goal(&bench->report, "P6", AT_MOST, 1.10, NO_GATE, cpu, "%s: CPU time, by libevent's", comparison.label);
+    report_caption(&bench->report, "1 server, %d concurrent, rl_async_fd%s: CPU time / libevent", outstanding,
+                   rounds == 1 ? ", outside callbacks" : "");
     comparison_free(&comparison);
     ours_free(&descriptor);
     ours_free(&libevent);

@@ -16,7 +16,7 @@ struct scenario {
     const char *what;
 };
 static const struct scenario scenarios[] = {
-    {"cycle", scenario_cycle, "an uncontended lock, taken and released by a blocking client; also over a network of 1 ms"},
+    {"cycle", scenario_cycle, "an uncontended lock, taken and released by a blocking client; also over a network, and with lite"},
     {"counts", scenario_counts, "its commands, system calls, allocations and instructions, which need no quiet machine"},
     {"threads", scenario_threads, "1 to 64 threads on one client, against a connection a thread"},
 #ifdef BENCH_EVENT
@@ -48,10 +48,10 @@ static _Noreturn void usage(const char *program, int status)
     FILE *to = status ? stderr : stdout;
     fprintf(to,
             "usage: %s [OPTION]... [SCENARIO]...\n"
-            "  Measures redlatch against the same commands sent by hand, and prints what was wanted and what was reached.\n"
+            "  Measures redlatch against the same commands sent by hand, and ends with a summary.\n"
             "  Exit status 1 if a gate is missed or a scenario fails. Timed ratios are only reported.\n\n"
             "  --quick            few cases and short: finds faults, not per cents\n"
-            "  --headline         only the main goals, with fewer slices: about two minutes\n"
+            "  --headline         only the main figures, with fewer slices: about two minutes\n"
             "  --nodes=N,N...     only the cases with so many servers (--quick: 1,5)\n"
             "  --urls=URL,URL...  these servers (redis://host:port, unix:///path) where a scenario only takes locks\n"
             "  --repetitions=7    how often each ratio is taken (1 .. %d; --quick: 3)\n"

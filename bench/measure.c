@@ -14,10 +14,10 @@ static void warm_up(struct variant *variant)
 }
 
 /* One slice: `steps` gets the nanoseconds a cycle of each step. */
-static void run_slice(struct variant *variant, struct samples *steps)
+static void run_slice(struct variant *variant, long slice_steps, struct samples *steps)
 {
     int64_t start = now_ns(), begin = start, end = start + SLICE_MS * INT64_C(1000000), cpu = cpu_ns();
-    while (start < end) {
+    for (long i = 0; slice_steps ? i < slice_steps : start < end; i++) {
         long cycles = variant->step(variant->arg);
         int64_t now = now_ns();
         samples_add(steps, (now - start) / cycles);
@@ -33,9 +33,11 @@ static void run_repetition(struct comparison *comparison, long repetition, long 
 {
     struct samples steps[MAX_VARIANTS] = {{0}};
     for (long i = 0; i < slices; i++) {
+        if (comparison->pause_ms)
+            sleep_ns(comparison->pause_ms * INT64_C(1000000));
         for (int j = 0; j < comparison->count; j++) {
             int which = (int)((i + j) % comparison->count);
-            run_slice(&comparison->variants[which], &steps[which]);
+            run_slice(&comparison->variants[which], comparison->slice_steps, &steps[which]);
         }
     }
     for (int j = 0; j < comparison->count; j++) {

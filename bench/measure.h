@@ -36,6 +36,8 @@ struct variant {
 struct comparison {
     const char *scenario;
     char label[64];
+    long pause_ms;    /* before each round of slices */
+    long slice_steps; /* if not 0, a slice has so many steps, however long they take */
     long repetitions;
     int count;
     struct variant variants[MAX_VARIANTS];

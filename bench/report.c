@@ -94,21 +94,55 @@ void report_comparison(struct report *report, struct comparison *comparison)
     fflush(stdout);
 }
 
-void report_ratio(struct report *report, const struct comparison *comparison, const char *name, struct spread spread)
+static const char *which_is_better(enum relation relation)
 {
-    printf("  %-58s min %6.3f  median %6.3f  max %6.3f\n", name, spread.min, spread.median, spread.max);
+    return relation == AT_MOST ? "lower is better" : "higher is better";
+}
+
+static void add_ratio(struct report *report, const struct comparison *comparison, const char *name, struct spread spread,
+                      enum relation relation)
+{
+    printf("  %-46s min %6.3f  median %6.3f  max %6.3f  %s\n", name, spread.min, spread.median, spread.max,
+           which_is_better(relation));
     fflush(stdout);
     begin_result(report, "ratio", comparison->scenario, comparison->label);
     fprintf(report->json, ", \"name\": \"%s\", \"min\": %.4f, \"median\": %.4f, \"max\": %.4f}", name, spread.min, spread.median,
             spread.max);
 }
 
-void report_figure(struct report *report, const char *scenario, const char *label, const char *name, double value, const char *unit)
+void report_ratio(struct report *report, const struct comparison *comparison, const char *name, struct spread spread)
 {
-    printf("  %-28s %-28s %12.2f %s\n", label, name, value, unit);
+    add_ratio(report, comparison, name, spread, AT_MOST);
+}
+
+void report_rate_ratio(struct report *report, const struct comparison *comparison, const char *name, struct spread spread)
+{
+    add_ratio(report, comparison, name, spread, AT_LEAST);
+}
+
+static void print_figure(const char *label, const char *name, double value, const char *suffix)
+{
+    printf("  %-28s %-28s %12.2f %s\n", label, name, value, suffix);
     fflush(stdout);
+}
+
+static void json_figure(struct report *report, const char *scenario, const char *label, const char *name, double value,
+                        const char *unit)
+{
     begin_result(report, "figure", scenario, label);
     fprintf(report->json, ", \"name\": \"%s\", \"value\": %.4f, \"unit\": \"%s\"}", name, value, unit);
+}
+
+void report_figure(struct report *report, const char *scenario, const char *label, const char *name, double value, const char *unit)
+{
+    print_figure(label, name, value, unit);
+    json_figure(report, scenario, label, name, value, unit);
+}
+
+void report_rate_figure(struct report *report, const char *scenario, const char *label, const char *name, double ratio)
+{
+    print_figure(label, name, ratio, which_is_better(AT_LEAST));
+    json_figure(report, scenario, label, name, ratio, "");
 }
 
 void report_latencies(struct report *report, const char *scenario, const char *label, const char *name, struct samples *samples)
@@ -159,17 +193,41 @@ void report_isolated(struct report *report, const char *scenario, void (*run)(vo
 
 /* ---- Goals ------------------------------------------------------------------------------------------------------------------- */
 
+static struct goal *add_goal(struct report *report, struct goal goal)
+{
+    if (report->goal_count == MAX_GOALS)
+        die("too many goals");
+    goal.order = report->goal_count++;
+    report->goals[goal.order] = goal;
+    return &report->goals[goal.order];
+}
+
 void report_goal(struct report *report, const char *id, enum relation relation, double goal, double gate, double measured,
                  const char *format, ...)
 {
     va_list args;
-    if (report->goal_count == MAX_GOALS)
-        die("too many goals");
-    struct goal *entry = &report->goals[report->goal_count];
-    *entry = (struct goal){
-        .id = id, .order = report->goal_count++, .relation = relation, .goal = goal, .gate = gate, .measured = measured};
+    struct goal *entry =
+        add_goal(report, (struct goal){.id = id, .relation = relation, .goal = goal, .gate = gate, .measured = measured});
     va_start(args, format);
     vsnprintf(entry->what, sizeof entry->what, format, args);
+    va_end(args);
+}
+
+void report_caption(struct report *report, const char *format, ...)
+{
+    va_list args;
+    struct goal *entry = &report->goals[report->goal_count - 1];
+    va_start(args, format);
+    vsnprintf(entry->caption, sizeof entry->caption, format, args);
+    va_end(args);
+}
+
+void report_summary(struct report *report, double ratio, const char *format, ...)
+{
+    va_list args;
+    struct goal *entry = add_goal(report, (struct goal){.relation = AT_MOST, .gate = NO_GATE, .measured = ratio});
+    va_start(args, format);
+    vsnprintf(entry->caption, sizeof entry->caption, format, args);
     va_end(args);
 }
 
@@ -191,23 +249,41 @@ static int by_id(const void *a, const void *b)
     return numbers ? numbers : x->order - y->order;
 }
 
-/* Returns whether all gates hold. */
-static bool print_goals(const struct report *report)
+static const char *caption_of(const struct goal *goal)
 {
-    bool kept = true;
-    puts(report->goal_count ? "\ngoals" : "");
+    return *goal->caption ? goal->caption : goal->what;
+}
+
+static void print_measurements(const struct report *report)
+{
+    const char *heading =
+        "\n==== measurements\n"
+        "A cycle is one acquire and release, by the full edition unless it says lite. Raw is a hand-written hiredis client.\n"
+        "Bare options turn off the queue and restart detection.\n\n";
     for (int i = 0; i < report->goal_count; i++) {
         const struct goal *goal = &report->goals[i];
-        char gate[32] = "";
         if (goal->gate != NO_GATE)
-            snprintf(gate, sizeof gate, "(gate %g)", goal->gate);
-        printf("%-4s %-72s %s %-6g %-12s %10.3f  %s%s\n", goal->id, goal->what, goal->relation == AT_MOST ? "<=" : ">=", goal->goal,
-               gate, goal->measured, holds(goal, goal->goal) ? "met" : "short", gate_missed(goal) ? "  GATE MISSED" : "");
+            continue;
+        printf("%s  %-80s %9.2f  %s\n", heading, caption_of(goal), goal->measured, which_is_better(goal->relation));
+        heading = "";
+    }
+}
+
+/* Returns whether all of them hold. */
+static bool print_gates(const struct report *report)
+{
+    const char *heading = "\n==== gates\n";
+    bool kept = true;
+    for (int i = 0; i < report->goal_count; i++) {
+        const struct goal *goal = &report->goals[i];
+        if (goal->gate == NO_GATE)
+            continue;
+        printf("%s  %-80s %9.3f  %s %-6g %s\n", heading, caption_of(goal), goal->measured,
+               goal->relation == AT_MOST ? "<=" : ">=", goal->gate, gate_missed(goal) ? "GATE MISSED" : "ok");
+        heading = "";
         kept = kept && !gate_missed(goal);
     }
-    if (*report->failed)
-        printf("FAILED:%s\n", report->failed);
-    return kept && !*report->failed;
+    return kept;
 }
 
 static void json_goal(FILE *file, const struct goal *goal)
@@ -217,6 +293,21 @@ static void json_goal(FILE *file, const struct goal *goal)
     json_number(file, goal->gate, goal->gate != NO_GATE);
     fprintf(file, ", \"measured\": %.4f, \"met\": %s, \"gate_missed\": %s}", goal->measured,
             holds(goal, goal->goal) ? "true" : "false", gate_missed(goal) ? "true" : "false");
+}
+
+static void json_goals(FILE *file, const struct report *report)
+{
+    struct goal goals[MAX_GOALS];
+    size_t count = 0;
+    for (int i = 0; i < report->goal_count; i++) {
+        if (report->goals[i].id)
+            goals[count++] = report->goals[i];
+    }
+    qsort(goals, count, sizeof *goals, by_id);
+    for (size_t i = 0; i < count; i++) {
+        fputs(i ? ",\n    " : "\n    ", file);
+        json_goal(file, &goals[i]);
+    }
 }
 
 static void write_json(const struct report *report, const char *path, const struct effort *effort)
@@ -230,10 +321,7 @@ static void write_json(const struct report *report, const char *path, const stru
     for (int c; (c = fgetc(report->json)) != EOF;)
         fputc(c, file);
     fputs("\n  ],\n  \"goals\": [", file);
-    for (int i = 0; i < report->goal_count; i++) {
-        fputs(i ? ",\n    " : "\n    ", file);
-        json_goal(file, &report->goals[i]);
-    }
+    json_goals(file, report);
     fputs("\n  ]\n}\n", file);
     if (fclose(file))
         die("cannot write %s", path);
@@ -241,10 +329,12 @@ static void write_json(const struct report *report, const char *path, const stru
 
 bool report_end(struct report *report, const char *path, const struct effort *effort)
 {
-    qsort(report->goals, (size_t)report->goal_count, sizeof *report->goals, by_id);
     if (path)
         write_json(report, path, effort);
-    bool kept = print_goals(report);
     fclose(report->json);
-    return kept;
+    print_measurements(report);
+    bool kept = print_gates(report);
+    if (*report->failed)
+        printf("FAILED:%s\n", report->failed);
+    return kept && !*report->failed;
 }

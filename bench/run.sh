@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Measures redlatch against the raw limit in every scenario, and prints each goal as "id, goal, measured, met or short".
+# Measures redlatch against raw hiredis, and ends with a summary of the measurements and the gates.
 #
 # usage: bench/run.sh [OPTION]... [SCENARIO]...
-#   --quick, --headline   few short cases, or only the main goals: about two minutes
+#   --quick, --headline   few short cases, or only the main figures: about two minutes
 #   --nodes=N,N...        only the cases with so many servers
 #   --urls=URL,URL...     these servers, where a scenario only takes locks; they are saturated, but never erased or stopped
 #   --json=FILE           writes the results there too
-# bench/README.md lists the scenarios; after a build, build/bench/bench/redlatch-bench --help lists all options.
+# After a build, `build/bench/bench/redlatch-bench --help` lists the scenarios and all options.
 # To measure your own servers, use `redlatch bench` instead.
 #
 # The servers are those of bench/compose.yaml where all six answer, else redis-servers of its own (RL_TEST_SERVER names

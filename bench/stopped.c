@@ -115,6 +115,7 @@ static void judge_stopped(struct bench *bench, int count, const char *label, str
         tail = p999 > tail ? p999 : tail;
     }
     report_goal(report, "P5", AT_MOST, 1.05, NO_GATE, worst, "one of %d stopped: p50, by healthy", count);
+    report_caption(report, "one of %d stopped: cycle time / all healthy", count);
     /* The gate: nobody waits for the silent server. */
     report_goal(report, "P5", AT_MOST, 5, NODE_TIMEOUT_MS - 1, tail, "one of %d stopped: p99.9 in ms", count);
 }
@@ -162,6 +163,7 @@ static void judge_late(struct bench *bench, struct comparison *comparison, int c
     report_ratio(report, comparison, "ours, one late / raw, one late", time_ratio(comparison, OURS_LATE, RAW_LATE));
     report_goal(report, "P5", AT_MOST, 1.05, NO_GATE, time_ratio(comparison, OURS_LATE, RAW_LATE).median,
                 "one of %d 4 ms late: p50, by majority-parallel by hand", count);
+    report_caption(report, "one of %d 4 ms late: cycle time / raw", count);
     report_goal(report, "P5", AT_MOST, 5, NODE_TIMEOUT_MS - 1, tail, "one of %d 4 ms late: p99.9 in ms", count);
     report_goal(report, "P5", AT_MOST, 0, 0, (double)failed, "one of %d 4 ms late: failed cycles", count);
 }
@@ -266,8 +268,9 @@ static void contended_case(struct bench *bench)
         ratios[i] = contended_rate(contenders[STOPPED], bench->quick ? 500 : 2500) / killed;
     }
     struct spread ratio = spread_of(ratios, bench->effort.repetitions);
-    report_ratio(&bench->report, &lines, "rate, one stopped / one killed", ratio);
+    report_rate_ratio(&bench->report, &lines, "rate, one stopped / one killed", ratio);
     report_goal(&bench->report, "P5", AT_LEAST, 0.95, NO_GATE, ratio.median, "one of 3 stopped, contended: rate, by one killed");
+    report_caption(&bench->report, "one of 3 stopped, contended: throughput / one killed");
     ts_server_resume(nodes[STOPPED].own[2]);
     for (int set = 0; set < SETS; set++) {
         for (int i = 0; i < CONTENDERS; i++)

@@ -154,9 +154,9 @@ static double threads_case(struct bench *bench, const struct nodes *nodes, int c
     measure(&comparison, &effort);
     struct spread share = rate_ratio(&comparison, ONE_CLIENT, RAW_EACH);
     report_comparison(&bench->report, &comparison);
-    report_ratio(&bench->report, &comparison, "throughput, one client / raw connections", share);
-    report_ratio(&bench->report, &comparison, "throughput, one client / a client each",
-                 rate_ratio(&comparison, ONE_CLIENT, CLIENT_EACH));
+    report_rate_ratio(&bench->report, &comparison, "throughput, one client / raw connections", share);
+    report_rate_ratio(&bench->report, &comparison, "throughput, one client / a client each",
+                      rate_ratio(&comparison, ONE_CLIENT, CLIENT_EACH));
     comparison_free(&comparison);
     for (int way = 0; way < WAYS; way++)
         crew_free(crews[way]);
@@ -175,9 +175,11 @@ void scenario_threads(struct bench *bench)
         if (bench->headline && !has_goal)
             continue;
         double share = threads_case(bench, &nodes, count);
-        if (has_goal)
+        if (has_goal) {
             report_goal(&bench->report, "P11", AT_LEAST, 0.85, NO_GATE, share,
                         "%d threads on one client: throughput, by a raw connection each", count);
+            report_caption(&bench->report, "%d threads on one client: throughput / raw with a connection each", count);
+        }
     }
     nodes_close(&nodes);
 }

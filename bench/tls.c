@@ -17,8 +17,11 @@ static void judge(struct report *report, const struct comparison *comparison)
     report_ratio(report, comparison, "TLS / plain, raw", time_ratio(comparison, RAW_SECURED, RAW_PLAIN));
     report_ratio(report, comparison, "TLS: ours / raw", library);
     report_goal(report, "P14", AT_MOST, 1.30, NO_GATE, tls.median, "cycle with TLS: ratio to the same without");
+    report_caption(report, "TLS: cycle time / without TLS");
     report_goal(report, "P14", AT_MOST, 1.03, NO_GATE, library.median, "cycle with TLS: ratio to OpenSSL by hand");
+    report_caption(report, "TLS: cycle time / raw with OpenSSL");
     report_goal(report, "P14", AT_MOST, 1.06, NO_GATE, bare.median, "the same with bare options");
+    report_caption(report, "TLS, bare options: cycle time / raw with OpenSSL");
 }
 
 void scenario_tls(struct bench *bench)
