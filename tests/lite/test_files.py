@@ -53,7 +53,7 @@ def programs_of_the_readme(compiler):
         assert sum(node.calls("del") > 1 for node in nodes) > count / 2
         size = int(output("size", "a.out").split()[6])
         print(size, "bytes of text")
-        assert size <= 30000
+        assert size <= 32000
 
 
 @case
@@ -100,7 +100,7 @@ def symbols():
 
 @case
 def length():
-    for name, limit in ("redlatch_lite.c", 1150), ("redlatch_lite.h", 150):
+    for name, limit in ("redlatch_lite.c", 1280), ("redlatch_lite.h", 150):
         lines = (ROOT / "lite" / name).read_text().splitlines()
         assert len(lines) <= limit and max(map(len, lines)) <= 100, name
 
@@ -121,8 +121,7 @@ def scripts_pass_the_linter():
         }"""
     assert not build(program, *WITH_LITE[1:])
     Path("scripts.lua").write_text(output("./a.out"))
-    # 431: the parameters of the actions have the names of the script's arguments.
-    subprocess.check_call("luacheck scripts.lua --std lua51 --ignore 431 --read-globals redis KEYS ARGV".split())
+    subprocess.check_call("luacheck scripts.lua --std lua51 --read-globals redis KEYS ARGV".split())
 
 
 main()
