@@ -17,6 +17,7 @@ from pathlib import Path
 
 import cpp
 import data
+import lite
 import one_file
 import owners
 import programs
@@ -69,7 +70,7 @@ def main():
         print("SKIP:", reason)
         return 77
     pattern = os.environ.get("RL_TEST_CASE", "*")
-    modules = (programs, cpp, one_file, tool, data, owners)
+    modules = (programs, cpp, one_file, lite, tool, data, owners)
     checks = [check for module in modules for check in module.CHECKS if fnmatch.fnmatch(check.__name__, pattern)]
     if not checks or not releases.COMMITS:
         sys.exit("there is nothing to check")

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* lite_client.c - a program written against the lite edition of 1.0. It uses every function and option.
+ *
+ * usage: lite_client URLS hold|turn NAME     prints the status and the fencing token; "turn" also extends and releases */
+#include "redlatch_lite.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { TTL_MS = 600000 };
+
+int main(int argc, char **argv)
+{
+    rl_options options;
+    rl_client *client;
+    rl_lock *lock;
+    size_t error_at;
+
+    rl_options_init(&options);
+    options.prefix = "rl:";
+    options.node_timeout_ms = options.cleanup_timeout_ms = 10000;
+    options.retry_min_ms = options.retry_max_ms = options.min_validity_ms = 10;
+    options.max_ttl_ms = 0;
+    options.drift_ppm = 10000;
+    options.fence = RL_FENCE_QUORUM;
+    options.fence_node = 0;
+    options.trust = RL_TRUST_AUTO;
+    if (argc != 4 || rl_client_new(argv[1], &options, &client, &error_at) != RL_OK)
+        return 2;
+    int status = rl_acquire(client, argv[3], TTL_MS, 0, &lock);
+    long long fence = status == RL_OK && rl_lock_remaining_ms(lock) > 0 ? rl_lock_fence(lock) : 0;
+    bool whole_turn = !strcmp(argv[2], "turn");
+
+    if (status == RL_OK && whole_turn)
+        status = rl_extend(lock, TTL_MS, NULL);
+    if (status == RL_OK && whole_turn)
+        status = rl_release(lock);
+    else
+        rl_lock_free(lock);
+    printf("%d %lld %s\n", status, fence, status == RL_OK ? rl_strstatus(status) : rl_last_error());
+    rl_client_free(client);
+    return 0;
+}
