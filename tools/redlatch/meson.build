@@ -47,6 +47,7 @@ redlatch_tool = executable(
   'run/child.c',
   'run/keeper.c',
   'run/lease.c',
+  'run/messages.c',
   'run/run.c',
   'run/signals.c',
   'run/take.c',

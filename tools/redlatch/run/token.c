@@ -206,9 +206,10 @@ static int take(const struct options *options, rl_client *client, int out)
         rl_lock_free(lock);
         return 0;
     }
-    if (!cancel_signal())
-        say("%s: %s", options->token_file ? options->token_file : "stdout", strerror(errno));
+    int error = errno;
     rl_release(lock); /* nobody else could */
+    if (!cancel_signal())
+        say("%s: %s", options->token_file ? options->token_file : "stdout", strerror(error));
     return EXIT_SYSTEM;
 }
 
