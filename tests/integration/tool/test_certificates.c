@@ -330,7 +330,9 @@ static void a_hanging_file_does_not_hold_up_the_keeper(void **state)
     expect_end(&holder, "holder", LOST);
 }
 
-TOOL_MAIN(5, "certificates", ts_test(new_ca_on_three_servers), ts_test(new_pair_on_three_servers), ts_test(new_ca_behind_sentinel),
+/* One case at a time: under ASan, the refused handshakes of six tools take about half a core. Five such cases overload two cores,
+ * and then handshakes outlast the node timeout. */
+TOOL_MAIN(1, "certificates", ts_test(new_ca_on_three_servers), ts_test(new_pair_on_three_servers), ts_test(new_ca_behind_sentinel),
           ts_test(new_pair_behind_sentinel), ts_test(new_ca_in_a_cluster), ts_test(new_pair_in_a_cluster),
           ts_test(one_refusal_can_rule_out_a_larger_quorum), ts_test(a_refusing_minority_is_not_followed),
           ts_test(one_refusing_sentinel_is_not_followed), ts_test(a_hanging_file_does_not_hold_up_the_keeper),
