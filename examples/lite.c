@@ -39,7 +39,9 @@ int main(int argc, char **argv)
     }
     rl_options options;
     rl_options_init(&options);
-    options.fence = RL_FENCE_NODE; /* the first server issues the tokens */
+    /* The first server issues the tokens. They rise only if all clients of the lock have the same `fence`, so beside this
+     * program, `redlatch run` needs --fence node. */
+    options.fence = RL_FENCE_NODE;
     rl_client *client;
     if (report(rl_client_new(argv[1], &options, &client, NULL)) != RL_OK)
         return 1;
