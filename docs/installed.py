@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Makes the manual as it is installed: its pages and examples, in the layout of the source tree.
+"""Makes the manual as it is installed: its pages, its examples and the lite edition, in the layout of the source tree.
 
 A link to a source that is not installed becomes text that names the source.
 
@@ -18,7 +18,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 # The scripts that build and run the examples are left out, since they need the source tree.
 PATTERNS = """
-    README.md CHANGELOG.md SECURITY.md docs/*.md docs/*.svg bench/results.md
+    README.md CHANGELOG.md SECURITY.md docs/*.md docs/*.svg bench/results.md lite/*.[ch]
     examples/README.md examples/*.c examples/*.cpp examples/*/*.[ch] examples/*/*.[ch]pp examples/*/*.sql examples/*/*.lua
     examples/*/Makefile examples/*/CMakeLists.txt examples/outside/meson.build examples/nginx/config examples/nginx/*.conf
     examples/postgresql/*.control examples/fencing/fenced_pg.sh packaging/*.conf packaging/*.wrap
