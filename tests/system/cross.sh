@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Other systems. For FreeBSD and macOS the library is compiled and linked with zig, and not run. For 32-bit x86 and arm64 the unit
+# Other systems. For FreeBSD and macOS both editions are compiled and linked with zig, and not run. For 32-bit x86 and arm64 the unit
 # tests and the simulation run, under qemu where the kernel cannot run them. All without TLS and libevent.
 #
 # usage: cross.sh DIRECTORY [freebsd|macos|i386|arm64]...     keeps tools and builds in DIRECTORY; prints a line beginning with
@@ -36,6 +36,7 @@ install_zig() {
 
 # compile_for NAME CMAKE-SYSTEM ZIG-TARGET. There is no hiredis for the target, so this takes the headers of ours and the
 # reader of tests/system/foreign. Linking a program with the whole library shows that the target's libc has all that it calls.
+# The lite edition needs more of hiredis than a reader, and gets empty functions.
 compile_for() {
     local name=$1 dir=$work/$1 tool
     ! missing "$name" cmake || return 0
@@ -45,6 +46,10 @@ compile_for() {
     for tool in ar ranlib; do printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$zig" $tool >"$dir/$tool"; done
     chmod +x "$dir"/{cc,ar,ranlib}
     cp -r "$(dirname "$(find "$(pkg-config --variable=includedir hiredis)" -name hiredis.h -print -quit)")/." "$dir/hiredis"
+    printf 'void %s(void) {}\n' freeReplyObject \
+        redis{BufferRead,ConnectNonBlock,ConnectUnixNonBlock,FormatCommandArgv,Free,FreeCommand,GetReplyFromReader} >"$dir/stubs.c"
+    "$dir/cc" -Wall -Wextra -Werror -fno-sanitize=undefined -I"$dir/hiredis" -Ilite examples/lite.c lite/redlatch_lite.c "$dir/stubs.c" \
+        -pthread -o "$dir/lite"
     cat >"$dir/CMakeLists.txt" <<END
 cmake_minimum_required(VERSION 3.24)
 project(cross C)
@@ -61,7 +66,7 @@ END
         -DCMAKE_RANLIB="$dir/ranlib" -DCMAKE_INSTALL_NAME_TOOL=/bin/false -DCMAKE_C_FLAGS=-fno-sanitize=undefined \
         -DREDLATCH_TLS=OFF -DREDLATCH_EVENT=OFF -DREDLATCH_USDT=OFF
     cmake --build "$dir/build"
-    echo "ok: the library compiles and links for $3"
+    echo "ok: both editions compile and link for $3"
 }
 
 # ---- Run ----------------------------------------------------------------------------------------------------------------------

@@ -3,7 +3,7 @@
 # Each public header compiles alone without a warning, as C11 and as C++11 (.hpp: as C++17, with exceptions and without), and beside GNU
 # readline, which owns many rl_ names. As C++ it also follows Qt's keywords, and leaves them defined. There is no -I for the headers,
 # since a vendored copy has none.
-# usage: headers.sh "CC" HEADER...; those in lite/ are always checked
+# usage: headers.sh "CC" HEADER...; the lite edition's is always checked
 set -eu
 cc=$1
 shift
@@ -37,10 +37,7 @@ else
     echo 'skipped: no readline headers: not tried beside them'
 fi
 
-for header in "$(dirname "$0")"/../../lite/*.h; do
-    [ ! -e "$header" ] || set -- "$@" "$header"
-done
-for header in "$@"; do
+for header in "$@" "$(dirname "$0")/../../lite/redlatch_lite.h"; do
     path=$(realpath "$header")
     name=$(basename "$header")
     extra='' before=''
