@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""Runs the cases of one file, and reports like the cmocka programs. usage: test_NAME.py BUILD-DIRECTORY"""
+"""Runs the cases of one file, and reports like the cmocka programs. Meson does so once for each edition.
+
+usage: [RL_TEST_EDITION=full] test_NAME.py BUILD-DIRECTORY
+"""
 
 import fnmatch
 import os
@@ -10,7 +13,7 @@ import sys
 import traceback
 from pathlib import Path
 
-from fixtures import SERVER, cleanup
+from fixtures import EDITION, SERVER, cleanup
 
 TS_SKIP, TS_LATE = 77, 112
 cases = []
@@ -30,8 +33,17 @@ def case_with(*argument_lists):
 
 
 case = case_with(())
-each_edition = case_with(["lite"], ["full"])
-each_pair = case_with(["lite", "full"], ["full", "lite"], ["lite", "lite"])
+each_pair = case_with(["lite", "full"], ["full", "lite"], ["lite", "lite"]) if EDITION == "lite" else case_with(["full", "full"])
+
+
+def lite_only(reason):
+    """Goes below @case. If the reason is a difference that users can meet, the manual must state it."""
+
+    def mark(function):
+        function.lite_only = reason
+        return function
+
+    return mark
 
 
 def pressure_ms():
@@ -63,6 +75,9 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the servers are stopped
     passed, errors = 0, []
     for function, arguments in selected:
+        if EDITION != "lite" and hasattr(function, "lite_only"):
+            print(f"{function.__name__} is for lite only: {function.lite_only}")
+            continue
         print("[ RUN      ]", function.__name__, *arguments, flush=True)
         pressure_at_start = pressure_ms()
         try:

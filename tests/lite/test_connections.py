@@ -11,6 +11,7 @@ from fixtures import (
     BUSY,
     CANARY,
     COUNTER,
+    EDITION,
     KEY,
     NO_QUORUM,
     NODE,
@@ -20,6 +21,7 @@ from fixtures import (
     Client,
     Proxy,
     Server,
+    await_connections,
     await_key,
     await_no_key,
     directory,
@@ -28,7 +30,7 @@ from fixtures import (
     until,
     used_servers,
 )
-from runner import Skip, case, case_with, each_edition, in_time, main
+from runner import Skip, case, case_with, in_time, lite_only, main
 
 
 def add_user(node):
@@ -75,6 +77,7 @@ def split_vote_waits_once_for_a_silent_server():
 
 
 @case
+@lite_only("it expects a new client's first lock on every server")
 def silent_majority_leaves_no_key():
     nodes = servers(3)
     a = connected(nodes, node_timeout_ms=250)
@@ -87,10 +90,10 @@ def silent_majority_leaves_no_key():
     until(lambda: all(node.calls("del") for node in nodes), 10)
 
 
-@each_edition
-def closed_connection_and_dead_server(edition):
+@case
+def closed_connection_and_dead_server():
     node = Server()
-    a = Client([node], edition, node_timeout_ms=2000)
+    a = Client([node], node_timeout_ms=2000)
     a("acquire job 60000 0")
     node("CLIENT", "KILL", "TYPE", "normal")
     a("extend 60000")
@@ -102,11 +105,11 @@ def closed_connection_and_dead_server(edition):
 @case
 def no_sigpipe():
     node = Server()
-    a = Client([node])
-    a("cycles 1")
+    a = connected([node], node_timeout_ms=1000)
     node.pause()
     a("shut")
-    assert "Broken pipe" in a("acquire job 60000 0", NO_QUORUM).error
+    error = a("acquire job 60000 0", NO_QUORUM).error
+    assert EDITION == "full" or "Broken pipe" in error  # A full client reconnects, and times out.
 
 
 @case
@@ -121,10 +124,8 @@ def logins():
     assert "secret" not in Client(with_login(node), trust=TRUST_ALL)("acquire job 60000 -1", AUTH).error
     Client(url + "/99", trust=TRUST_ALL)("acquire job 60000 0", NO_QUORUM)
     assert node.calls("set") == 0
-    node("ACL", "SETUSER", "locks", "-info")
-    Client(url)("acquire job 60000 0", AUTH)
     node("CONFIG", "SET", "requirepass", "secret")
-    assert "login" in Client([node])("cycles 1", AUTH).error
+    assert re.search("login|NOAUTH", Client([node])("cycles 1", AUTH).error)
     Client(node.url.replace("//", "//:secret@"))("cycles 1")
 
 
@@ -147,14 +148,14 @@ def acl_line_of_the_manual():
     assert not [entry for node in nodes for entry in node("ACL", "LOG") if "lua" in entry]
 
 
-@each_edition
-def usual_urls(edition):
+@case
+def usual_urls():
     path = str(directory() / "a b@c")
     node = Server("--unixsocket", path)
     add_user(node)
     path = path.replace(" ", "%20").replace("@", "%40")
     for url in f"unix://{path}", f"unix://u:secret@{path}", f" {node.url}/\n", node.url + "/0", with_login(node) + "/10":
-        a = Client(url, edition)
+        a = Client(url)
         a("cycles 2")
         a("nagle")
 
@@ -201,12 +202,14 @@ def hostile_replies():
 
 
 @case
+@lite_only("the full edition reads arrays and long replies; see integration/hostile")
 def oversized_reply_ends_the_connection():
     for reply in b"$2000000000\r\n" + b"x" * 100000, b"*1000000\r\n":
         assert "unexpected" in Client(mock(reply))("acquire job 60000 0", NO_QUORUM).error
 
 
 @case
+@lite_only("the wording is lite's own")
 def errors_that_are_reworded():
     node = Server()
     add_user(node)
@@ -222,6 +225,7 @@ def errors_that_are_reworded():
 
 
 @case
+@lite_only("only lite numbers its replies; see real/shifted_replies")
 def dropped_reply_costs_one_call():
     proxy = Proxy(Server())
     a = connected([proxy], node_timeout_ms=1500)
@@ -231,6 +235,7 @@ def dropped_reply_costs_one_call():
 
 
 @case
+@lite_only("only lite numbers its replies; see real/shifted_replies")
 def repeated_reply_is_no_grant():
     node, seen = Server(), []
     proxy = Proxy(node)
@@ -244,6 +249,7 @@ def repeated_reply_is_no_grant():
 
 
 @case
+@lite_only("a full client sends no lock to a server that has never answered")
 def close_behind_a_late_reply():
     nodes = used_servers(3)
     a = Client(nodes)
@@ -291,11 +297,13 @@ def near_refusal_waits_for_distant_logins():
 
 
 @case
+@lite_only("a full client logs in first, and repeats the release later")
 def release_does_not_wait_for_a_login():
     nodes = servers(3)
     for node in nodes:
         add_user(node)
     a = Client(with_login(*nodes))
+    await_connections(a, nodes)
     a("acquire job 60000 0")
     await_key(nodes)
     nodes[2]("CLIENT", "KILL", "TYPE", "normal")

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Threads and clients of both editions that contend for one lock."""
 
+import os
 import random
 import subprocess
 
@@ -9,6 +10,7 @@ from fixtures import (
     AUTO,
     BUILD,
     BUSY,
+    EDITION,
     NODE,
     QUEUE,
     QUORUM,
@@ -16,6 +18,7 @@ from fixtures import (
     Client,
     Proxy,
     Server,
+    await_connections,
     await_key,
     await_turns,
     check_claims,
@@ -31,6 +34,7 @@ def release_wakes_the_queue(count):
     """The waiter would look by itself only after 30 s."""
     nodes = servers(count)
     a, b = Client(nodes), Client(nodes, "full", check_ms=600000)
+    await_connections(a, nodes)
     a("acquire job 600000 0")
     await_key(nodes)
     b.send("acquire job 600000 80000")
@@ -93,12 +97,32 @@ def threads_share_a_client():
     check_claims([a])
 
 
+@case_with(["loop"], ["contend 200 60000 0 0"])
+def other_threads_do_not_starve_a_holder(others):
+    """One thread locks in a loop, or many wait. We count the round trips that get ahead of the holder's."""
+    proxy, sent, ahead = Proxy(Server(), 0.002), [], []
+    a = Client([proxy])
+    # On one core and without preemption, a looping thread is always faster than the one that it wakes.
+    os.sched_setaffinity(a.process.pid, [min(os.sched_getaffinity(0))])
+    os.sched_setscheduler(a.process.pid, os.SCHED_BATCH, os.sched_param(0))
+    a("acquire held 600000 0")
+    proxy.hooks["up"] = lambda data: sent.append(data) or data
+    a(others)
+    for command in ["extend 600000"] * 8 + ["release"]:
+        sent.clear()
+        until(lambda: len(sent) > 2)
+        sent.clear()
+        a(command)
+        ahead.append([b"rl:held" in data for data in sent].index(True))
+        assert sum(count > 20 for count in ahead) < 4, ahead  # A busy machine can delay some.
+
+
 @case_with([1, QUORUM, STRICT], [3, NODE, AUTO], [5, QUORUM, AUTO], [5, NODE, STRICT])
 def mixed_fleet_through_faults(count, fence, trust):
     """The storm has more faults, but neither a designated server nor "auto". That needs a server that keeps its canary."""
     nodes = used_servers(count, "--appendonly", "yes" if trust == AUTO else "no")
     options = {"fence": fence, "trust": trust, "node_timeout_ms": 250, "retry_max_ms": 5}
-    clients = [Client(nodes, edition, **options) for edition in ("lite", "lite", "full")]
+    clients = [Client(nodes, edition, **options) for edition in ("lite", EDITION, "full")]
     for client in clients:
         client("contend 1 400 30 40")
     choice = random.Random(count)

@@ -19,7 +19,7 @@ from fixtures import (
     await_no_key,
     used_servers,
 )
-from runner import case, case_with, each_edition, each_pair, main
+from runner import case, case_with, each_pair, lite_only, main
 
 
 def clock_in(seconds):
@@ -56,6 +56,7 @@ def lost_counter_restarts_at_the_exact_clock():
 
 
 @case_with([KEY, "other"], [COUNTER, clock_in(7200)])
+@lite_only("the proxy looks for lite's request")
 def confirmation_needs_our_key_and_no_higher_counter(key, value):
     nodes = used_servers(2)
     nodes[0]("SET", COUNTER, clock_in(3600))
@@ -77,27 +78,30 @@ def runaway_clock_infects_no_counter():
     assert int(nodes[1]("GET", COUNTER)) <= clock_in(0)
 
 
-@each_edition
-def broken_counter_is_an_error(edition):
+@case
+def broken_counter_is_an_error():
     node = Server()
     for value in "1e3", clock_in(200000):
         node("SET", COUNTER, value, "PX", 60000)
-        Client([node], edition, fence=QUORUM)("acquire job 60000 0", NO_QUORUM)
+        Client([node], fence=QUORUM)("acquire job 60000 0", NO_QUORUM)
         assert node("GET", COUNTER) == str(value) and not node("EXISTS", KEY)
     assert node("PTTL", COUNTER) > 80000000
 
 
 @case
+@lite_only("a full client gets a token from all servers instead")
 def other_fence_node_is_refused():
     nodes = used_servers(2)
     Client(nodes, "full", fence=NODE, fence_node=1)("cycles 1")
     await_key(nodes, "rl:redlatch-designated:fence")
-    assert "fence_node" in Client(nodes, fence=NODE, fence_node=0)("acquire job 60000 0", NO_QUORUM).error
+    error = Client(nodes, fence=NODE, fence_node=0)("acquire job 60000 0", NO_QUORUM).error
+    assert "another server as fence_node" in error and error.endswith("redlatch-designated:fence"), error
     await_no_key(nodes)
     Client(nodes, fence=NODE, fence_node=1)("acquire job 60000 0")
 
 
 @case
+@lite_only("the proxy looks for lite's request")
 def designated_server_must_answer_within_the_lease():
     nodes = used_servers(3)
     proxy = Proxy(nodes[0])

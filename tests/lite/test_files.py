@@ -65,6 +65,75 @@ def example():
 
 
 @case
+def storage_recipe_of_the_manual():
+    copy_the_files()
+    (node,) = used_servers(1)
+    program = """#include <hiredis/hiredis.h>
+        #include <stdio.h>
+        #include <unistd.h>
+        static int write_cart(redisContext *store, const char *script, rl_lock *lock) {
+            RECIPE
+            return puts(reply->type == REDIS_REPLY_ERROR ? reply->str : "written");
+        }
+        int main(int argc, char **argv) {
+            redisContext *store = redisConnect("127.0.0.1", PORT);
+            rl_client *client;
+            rl_lock *earlier, *later;
+            rl_options options;
+            rl_options_init(&options);
+            options.fence = RL_FENCE_QUORUM;
+            if (argc != 2 || rl_client_new("redis://127.0.0.1:PORT", &options, &client, NULL) ||
+                rl_acquire(client, "job", 200, 30000, &earlier) || rl_acquire(client, "job", 200, 30000, &later))
+                return 1;
+            write_cart(store, argv[1], later);
+            write_cart(store, argv[1], earlier);
+        }"""
+    recipe = re.search(r"(?s)### With the lite edition.*?```\w+\n(.*?)```", (ROOT / "docs/fencing.md").read_text())[1]
+    assert not (said := build(LITE + program.replace("RECIPE", recipe).replace("PORT", str(node.port)), *WITH_LITE)), said
+    assert output("./a.out", (ROOT / "examples/fencing/redis.lua").read_text()).startswith("written\nFENCED")
+
+
+def hiredis_header(*flags):
+    return Path(re.search(r"\S*\bhiredis\.h", output("cc", "-M", *flags, "redlatch_lite.c"))[0])
+
+
+def vendor_hiredis(folder):
+    """A copy of the installed headers stands in for a project's own hiredis."""
+    copy_the_files()
+    shutil.copytree(hiredis_header().parent, folder, dirs_exist_ok=True)
+
+
+@case_with(["deps/hiredis-src", "-Ideps/hiredis-src"], ["deps/hiredis", "-Ideps"], ["hiredis"], ["."])
+def vendored_hiredis_comes_first(folder, *flags):
+    vendor_hiredis(folder)
+    assert hiredis_header(*flags) == Path(folder, "hiredis.h")
+
+
+@case
+def hiredis_with_other_sds_names():
+    """In Redis's copy, they begin with hi_."""
+    vendor_hiredis("deps/hiredis")
+    for header in Path("deps/hiredis").glob("*.h"):
+        header.write_text(re.sub(r"\bsds\w+\(", r"hi_\g<0>", header.read_text()))
+    assert not (said := build(LITE, "-fsyntax-only", "-Ideps", "redlatch_lite.c")), said
+
+
+@case
+def other_file_named_hiredis_h():
+    copy_the_files()
+    Path("hiredis.h").write_text("class Hiredis {};\n")
+    assert not (said := build(LITE, "-fsyntax-only", "-I.", "redlatch_lite.c")), said
+
+
+@case_with(["gcc", "-Warith-conversion"], ["clang", "-Wextra-semi-stmt", "-Wreserved-id-macro"])
+def warnings_of_hiredis_stay_out(compiler, *warnings):
+    """With -I, as from pkg-config, its headers are no system headers."""
+    vendor_hiredis("deps")
+    flags = ["-Ideps", "-Wpedantic", "-Wconversion", "-Wpacked", "-Wswitch-default", *warnings]
+    assert not (said := build(LITE, "-fsyntax-only", *flags, "redlatch_lite.c", compiler=compiler)), said
+
+
+@case
 def mistakes_do_not_build():
     copy_the_files()
     program = "int main(void) { rl_options options; rl_options_init(&options); return (int)options.%s; }\n"

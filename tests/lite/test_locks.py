@@ -9,23 +9,28 @@ from fixtures import (
     AUTO,
     BUSY,
     CLOSED,
+    EDITION,
     INVALID,
     KEY,
     LOST,
     NO_QUORUM,
     NODE,
+    OK,
     QUORUM,
     TOO_SLOW,
+    TRUST_ALL,
     UNSUPPORTED,
     Client,
     Proxy,
     Server,
+    await_no_key,
     cleanup,
+    directory,
     servers,
     until,
     used_servers,
 )
-from runner import case, each_edition, each_pair, main
+from runner import case, each_pair, lite_only, main
 
 
 @each_pair
@@ -56,11 +61,11 @@ def late_holder_harms_nobody(one, two):
     b("release")
 
 
-@each_edition
-def replaced_key_is_lost(edition):
+@case
+def replaced_key_is_lost():
     for commands in ["extend 90000", "release"], ["release"]:
         nodes = servers(3)
-        a = Client(nodes, edition)
+        a = Client(nodes)
         a("acquire job 60000 0")
         for node in nodes[:2]:
             node("SET", KEY, "other", "PX", 50000)
@@ -70,18 +75,32 @@ def replaced_key_is_lost(edition):
 
 
 @case
+def release_knows_who_never_had_the_key():
+    nodes = servers(2)
+    a = Client(f"{nodes[0].url},{nodes[1].url},unix://{directory()}/down", trust=TRUST_ALL)
+    a("acquire job 60000 0")
+    nodes[0]("SET", KEY, "other")
+    a("release", LOST)
+
+
+@case
 def half_is_no_quorum():
     nodes = used_servers(4)
     for node in nodes[:2]:
         node("SET", KEY, "other")
-    Client(nodes)("acquire job 60000 0", BUSY)
-    until(lambda: all(node.calls("del") == 2 for node in nodes[2:]), 10)
+    a = Client(nodes)
+    a("acquire job 60000 0", BUSY)
+    if EDITION == "lite":  # A full client may know the result before it has asked these two.
+        until(lambda: all(node.calls("del") == 2 for node in nodes[2:]), 10)
+    a("free")
+    await_no_key(nodes[2:])
     for node in nodes[:2]:
         node.kill()
     Client(nodes)("acquire job 60000 0", NO_QUORUM)
 
 
 @case
+@lite_only("a full waiter queues instead of polling")
 def each_attempt_has_a_new_token():
     node, sent = Server(), []
     node("SET", KEY, "other")
@@ -105,7 +124,7 @@ def slow_reply_shortens_the_lease():
     a("acquire other 150 0", TOO_SLOW)
     assert a("acquire job 60000 0").remaining < 59800
     assert a("extend 90000").remaining < 89800
-    a("extend 150", TOO_SLOW)
+    a("extend 150", TOO_SLOW if EDITION == "lite" else OK)  # A full client counts what is left of the longer lease.
 
 
 @case
@@ -129,9 +148,9 @@ def restart_starts_a_grace_period():
     assert "grace" in Client([node])("acquire job 60000 0", BUSY).error
 
 
-@each_edition
-def fork_and_free(edition):
-    a = Client(servers(1), edition)
+@case
+def fork_and_free():
+    a = Client(servers(1))
     a("acquire job 60000 0")
     a("fork")
     a("extend 60000")
@@ -157,7 +176,7 @@ def wrong_options_are_named():
     }
     for name, value in wrong.items():
         answer = Client("unix:///unused", **{name: value}).made
-        assert answer.status == INVALID and f" {name} " in answer.error, answer
+        assert answer.status == INVALID and re.search(rf"\b{name}\b", answer.error), answer
 
 
 @case
@@ -172,6 +191,7 @@ def wrong_urls():
 
 
 @case
+@lite_only("the full edition has these features")
 def refusals_point_to_the_full_library():
     urls = "rediss://a redis+sentinel://a/b redis+cluster://a redis://a?db=1 unix:///a?db=1 redis://a;redis://b".split()
     answers = [Client(url).made for url in urls]

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Dropped packets and the real resolver, in namespaces of their own."""
 
+import itertools
 import os
 import re
 import shutil
@@ -10,23 +11,29 @@ import struct
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 from fixtures import (
+    AUTH,
+    EDITION,
+    KEY,
     NO_QUORUM,
     OK,
     QUORUM,
     TRUST_ALL,
     Client,
+    Server,
     await_turns,
     background,
     check_claims,
     cleanup,
     directory,
+    ports,
     servers,
     until,
     used_servers,
 )
-from runner import case, main, skip_program
+from runner import Skip, case, lite_only, main, skip_program
 
 
 def enter_namespaces():
@@ -62,10 +69,10 @@ def contenders(nodes, *editions):
 @case
 def dead_host_under_contention():
     nodes = used_servers(3)
-    clients = contenders(nodes, "lite", "lite")
+    clients = contenders(nodes, EDITION, EDITION)
     await_turns(clients, 2)
     drop(f"tcp dport {nodes[0].port}")
-    clients += contenders(nodes, "lite", "lite")
+    clients += contenders(nodes, EDITION, EDITION)
     await_turns(clients, 30)
     assert dropped() > 0
     heal()
@@ -76,7 +83,7 @@ def dead_host_under_contention():
 
 @case
 def packet_loss():
-    clients = contenders(used_servers(3), "lite", "lite", "full")
+    clients = contenders(used_servers(3), "lite", EDITION, "full")
     drop("numgen random mod 100 < 5")
     until(lambda: dropped() > 60, 60)
     await_turns(clients, 3)
@@ -84,6 +91,7 @@ def packet_loss():
 
 
 @case
+@lite_only("a full client sends no lock to a server that has never answered")
 def slow_connect_leaves_no_key():
     """The request for the third server stays unwritten until the next call, for longer than a silence may last."""
     nodes = servers(3)
@@ -100,19 +108,23 @@ def slow_connect_leaves_no_key():
 
 
 class NameServer:
-    """Answers the C library's queries for the names in `addresses`, and is silent about all others."""
+    """Answers the C library's queries for the names in `addresses`, `delay` seconds late, and is silent about all others."""
+
+    numbers = itertools.count(1)  # The thread of an earlier case keeps its address.
 
     def __init__(self, **addresses):
-        self.addresses = addresses
+        self.addresses, self.delay = addresses, 0
+        own_address = f"127.0.53.{next(self.numbers)}"
         self.socket = cleanup.enter_context(socket.socket(type=socket.SOCK_DGRAM))
-        self.socket.bind(("127.0.0.1", 53))
+        self.socket.bind((own_address, 53))
         settings = {
-            "resolv.conf": "nameserver 127.0.0.1\nsearch .\noptions timeout:1 attempts:1\n",
+            "resolv.conf": f"nameserver {own_address}\nsearch .\noptions timeout:1 attempts:1\n",
             "nsswitch.conf": "hosts: dns\n",
         }
         for name, text in settings.items():
             (file := directory() / name).write_text(text)
             subprocess.check_call(["mount", "--bind", file, f"/etc/{name}"])
+            cleanup.callback(subprocess.check_call, ["umount", "--lazy", f"/etc/{name}"])
         self.ignored = 0
         background(self.serve)
 
@@ -123,12 +135,14 @@ class NameServer:
             if not address:
                 self.ignored += 1
                 continue
+            time.sleep(self.delay)
             is_ipv4 = query[-3] == 1
             record = struct.pack("!HHHIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(address) if is_ipv4 else b""
             self.socket.sendto(query[:2] + struct.pack("!5H", 0x8180, 1, is_ipv4, 0, 0) + query[12:] + record, client)
 
 
 @case
+@lite_only("a full client looks names up in the background")
 def real_resolver():
     nodes = servers(3)
     names = NameServer(a="127.0.0.1", b="127.0.0.1")
@@ -144,6 +158,55 @@ def real_resolver():
     assert "refused" in a("cycles 1", NO_QUORUM).error
     names.addresses["c"] = "127.0.0.1"
     a("cycles 1")
+
+
+@case
+@lite_only("a full client pauses between connects")
+def needed_server_is_asked_despite_a_slow_lookup():
+    node, names = Server(), NameServer(a="127.0.0.2")
+    names.delay = 0.1
+    a = Client(node.url.replace("127.0.0.1", "a.test"), trust=TRUST_ALL)
+    a("cycles 1", NO_QUORUM)
+    names.addresses["a"] = "127.0.0.1"
+    a("cycles 1")
+
+
+@case
+@lite_only("a full client pauses between connects")
+def extension_asks_a_needed_server_despite_a_refusal():
+    nodes, names = servers(3), NameServer(c="127.0.0.1")
+    a = Client(f"{nodes[0].url},{nodes[1].url},redis://c.test:{nodes[2].port}", trust=TRUST_ALL)
+    nodes[0].pause()
+    a("acquire job 60000 0")
+    nodes[0].resume()
+    nodes[0]("SET", KEY, "other")
+    names.addresses["c"], names.delay = "127.0.0.2", 0.1
+    nodes[2]("CLIENT", "KILL", "TYPE", "normal")
+    a("extend 60000", NO_QUORUM)
+    names.addresses["c"] = "127.0.0.1"
+    a("extend 60000")
+
+
+@case
+@lite_only("a full client seldom gets there, since it pauses between connects, but then keeps the port for a minute")
+def local_server_gets_its_port_back():
+    """While it is down, its port is the only one for outgoing connections, so the client connects to itself."""
+    port = ports.reserve()
+    setting = Path("/proc/sys/net/ipv4/ip_local_port_range")
+    cleanup.callback(setting.write_text, setting.read_text())
+    setting.write_text(f"{port} {port}")
+    Client(f"redis://127.0.0.1:{port}")("cycles 1", NO_QUORUM)
+    socket.create_server(("127.0.0.1", port)).close()
+
+
+@case
+def error_names_protected_mode():
+    subprocess.check_call("ip address add 192.0.2.1/32 dev lo".split())
+    node = Server("--bind", "127.0.0.1", "192.0.2.1", "--protected-mode", "yes")
+    if "redis_version:6" in node("INFO", "server"):
+        raise Skip("in Redis 6, a bind address turns protected mode off")
+    error = Client(f"redis://:secret@192.0.2.1:{node.port}")("cycles 1", NO_QUORUM, AUTH).error
+    assert "protected mode" in error, error
 
 
 enter_namespaces()

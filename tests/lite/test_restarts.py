@@ -8,6 +8,7 @@ from fixtures import (
     AUTO,
     BUSY,
     CANARY,
+    EDITION,
     INVALID,
     KEY,
     LOST,
@@ -24,7 +25,7 @@ from fixtures import (
     until,
     used_servers,
 )
-from runner import case, case_with, each_edition, each_pair, main
+from runner import case, case_with, each_pair, lite_only, main
 
 CHECK_INTERVAL = 0.26  # a little more than the time for which a client relies on INFO
 
@@ -83,7 +84,8 @@ def mark_counts_only_for_auto_and_enough_servers():
 @case
 def damaged_canary_is_a_data_loss():
     node = Server()
-    for text in "", "lost", "v1:", "v1:ab:1+", "v1:ab:" + "x" * 500 + ":0":
+    empty = [""] if EDITION == "lite" else []  # A full client takes that for no canary.
+    for text in *empty, "lost", "v1:", "v1:ab:1+", "v1:ab:" + "x" * 500 + ":0":
         node("SET", CANARY, text)
         Client([node])("acquire job 60000 0", BUSY)
 
@@ -117,7 +119,7 @@ def extension_records_a_loss():
     a = Client([node])
     a("acquire job 60000 0")
     node("FLUSHALL")
-    a("extend 60000", LOST)
+    a("extend 60000", LOST if EDITION == "lite" else OK)  # A full client writes its key back.
     Client([node], "full")("acquire job 60000 0", BUSY)
 
 
@@ -148,6 +150,7 @@ def unreachable_server_is_not_empty():
 
 
 @case
+@lite_only("the proxy looks for lite's request")
 def race_on_new_servers():
     """Another client has marked one server, and needs a moment to reach the others."""
     nodes, times = used_servers(3), []
@@ -166,6 +169,20 @@ def race_on_new_servers():
     Client([marked, *nodes[1:]])("acquire job 60000 0", BUSY)
     until(lambda: len(times) == 2)
     assert times[1] - times[0] > 0.02
+
+
+@case
+@lite_only("the proxy looks for lite's request")
+def old_data_after_the_probe_is_not_new():
+    node = Server()
+    proxy = Proxy(node)
+    arrived, go = proxy.hold("up", b"\ntake\r\n")
+    a = Client([proxy])
+    a.send("acquire job 60000 0")
+    arrived()
+    node("SET", CANARY, f"v1:0123456789abcdef:{'a' * 40}:{'b' * 40}:1000")
+    go()
+    a.expect(BUSY)
 
 
 @case
@@ -195,7 +212,7 @@ def rollback_through_replicaof():
     a("acquire job 60000 0", BUSY)
 
 
-@case_with(["yes"], ["no"])
+@case_with(["yes"], *[["no"]] if EDITION == "lite" else [])  # A full client does not notice a writable replica.
 def replicas_grant_nothing(read_only):
     primary, node = servers(2, "--replica-read-only", read_only)
     a = Client([node])
@@ -232,6 +249,7 @@ def voided_vote_ends_the_lease():
 
 
 @case
+@lite_only("a full client may write its key back")
 def key_from_a_backup_does_not_count():
     """The first server's grant came too late to be a promise, so another client may have had it since."""
     nodes = used_servers(3)
@@ -247,6 +265,43 @@ def key_from_a_backup_does_not_count():
 
 
 @case
+@lite_only("a full client may write its key back")
+def promise_for_an_earlier_lease_does_not_count():
+    """The first server granted the lock, but missed its extension."""
+    nodes = used_servers(3)
+    a = Client(nodes)
+    for silent, command in (nodes[2], "acquire job 60000 0"), (nodes[0], "extend 90000"):
+        silent.pause()
+        a(command)
+        silent.resume()
+    nodes[0]("SAVE")
+    nodes[0].restart()
+    nodes[1].kill()
+    assert "grace" in a("extend 90000", NO_QUORUM).error
+
+
+@case
+@lite_only("a full waiter queues instead of polling")
+def promise_to_a_failed_attempt_does_not_count():
+    """Only the first server grants the early attempts, and only the other two the last."""
+    nodes = used_servers(3)
+    nodes[1]("SET", KEY, "other")
+    nodes[2]("CONFIG", "SET", "maxmemory", 1)
+    a = Client(nodes)
+    a.send("acquire job 60000 30000")
+    until(lambda: nodes[0].calls("del") > 1)
+    nodes[0].kill()
+    attempts = nodes[1].calls("set")
+    until(lambda: nodes[1].calls("set") > attempts + 1)
+    nodes[1]("DEL", KEY)
+    nodes[2]("CONFIG", "SET", "maxmemory", 0)
+    a.expect()
+    nodes[1]("SET", KEY, "other")
+    a("extend 60000", LOST)
+
+
+@case
+@lite_only("a full client notices the clock step that ends the grace period here")
 def restarts_in_turn_with_data():
     nodes = used_servers(3, "--appendonly", "yes", "--appendfsync", "always", own_clock=True)
     a = Client(nodes)
@@ -264,6 +319,7 @@ def restarts_in_turn_with_data():
 
 
 @case
+@lite_only("a full client notices the clock step that ends the grace period here")
 def longer_extension_after_a_short_grace():
     node = Server(own_clock=True)
     a = Client([node], trust=STRICT)
@@ -294,16 +350,17 @@ def skipped_checks_miss_nothing(*event):
 
 
 @case
+@lite_only("the full edition can lock without INFO")
 def server_without_info_grants_nothing():
     nodes = servers(1, "--rename-command", "INFO", "")
     Client(nodes)("acquire job 60000 0", NO_QUORUM)
     Client(nodes, trust=TRUST_ALL)("acquire job 60000 0")
 
 
-@each_edition
-def full_memory(edition):
+@case
+def full_memory():
     node = Server()
-    a, b = Client([node], edition), Client([node], edition, fence=QUORUM)
+    a, b = Client([node]), Client([node], fence=QUORUM)
     a("acquire job 60000 0")
     node("CONFIG", "SET", "maxmemory", 1)
     assert "OOM" in b("acquire other 60000 0", NO_QUORUM).error

@@ -13,6 +13,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -23,7 +24,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { MAX_THREADS = 8, MAX_FD = 64 };
+enum { MAX_THREADS = 200, MAX_FD = 64 };
 
 static rl_client *client;
 static rl_lock *held;
@@ -137,6 +138,14 @@ static int run_cycles(long long count)
     return status;
 }
 
+/* Unlike contend(), it never waits outside the library. */
+static void *loop(void *unused)
+{
+    while (!contenders.stop)
+        run_cycles(1);
+    return unused;
+}
+
 static int use_in_child(void)
 {
     rl_lock *other;
@@ -155,6 +164,23 @@ static int count_delaying_sockets(void)
         if (getsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, &(socklen_t){sizeof on}) == 0)
             count += !on;
     return count;
+}
+
+/* After how many idle seconds the connection is probed, or 0 for never. */
+static int keepalive_seconds(void)
+{
+    int seconds = 0;
+    for (int fd = 3, on; fd < MAX_FD; fd++)
+        if (getsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, &(socklen_t){sizeof on}) == 0 && on)
+            getsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, &(socklen_t){sizeof seconds});
+    return seconds;
+}
+
+/* Unlike a plain SIGSTOP, this makes a waiting poll() return without a look at its sockets. */
+static void stop_in_handler(int number)
+{
+    (void)number;
+    raise(SIGSTOP);
 }
 
 static int obey(char *words)
@@ -176,12 +202,16 @@ static int obey(char *words)
             shutdown(fd, SHUT_WR);
     } else if (strcmp(command, "nagle") == 0) {
         status = count_delaying_sockets();
+    } else if (strcmp(command, "keepalive") == 0) {
+        status = keepalive_seconds();
     } else if (strcmp(command, "fork") == 0) {
         status = use_in_child();
     } else if (strcmp(command, "cycles") == 0) {
         status = run_cycles(next_number(&words));
     } else if (strcmp(command, "contend") == 0) {
         start_contenders(words);
+    } else if (strcmp(command, "loop") == 0) {
+        status = pthread_create(&contenders.threads[contenders.count++], NULL, loop, NULL);
     } else if (strcmp(command, "stop") == 0) {
         stop_contenders();
     } else if (strcmp(command, "status") != 0) {
@@ -201,6 +231,7 @@ int main(int argc, char **argv)
     char line[2048];
     rl_options options;
     setvbuf(stdout, NULL, _IOLBF, 0);
+    signal(SIGUSR1, stop_in_handler);
     rl_options_init(&options);
     for (int i = 2; i < argc; i++)
         set_option(&options, argv[i]);

@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Failovers, stalls and pauses, and what the error says when a server will not serve."""
+
+import os
+import re
+import signal
+import time
+
+from fixtures import (
+    AUTH,
+    AUTO,
+    DEFAULT_TIMEOUT,
+    KEY,
+    NO_QUORUM,
+    NODE,
+    QUORUM,
+    TRUST_ALL,
+    Client,
+    Proxy,
+    Server,
+    await_connections,
+    listen,
+    servers,
+    until,
+    used_servers,
+)
+from runner import case, case_with, lite_only, main
+
+
+def statistic(node, name):
+    return int(re.search(rf"\n{name}:(\d+)", node("INFO"))[1])
+
+
+def demote(node):
+    """Its primary is silent, so it keeps its data."""
+    primary = Server()
+    primary.pause()
+    node("REPLICAOF", "127.0.0.1", primary.port)
+
+
+@case_with([AUTO, "yes"], [TRUST_ALL, "yes"], [AUTO, "no"])
+def failover_behind_one_address(trust, serves_stale_data):
+    old, new = servers(2, "--replica-serve-stale-data", serves_stale_data)
+    address = Proxy(old)
+    a = Client([address], trust=trust)
+    a("cycles 1")
+    demote(old)
+    address.server = new
+    a("acquire job 500 20000")
+    assert new.calls("set") > 0
+
+
+@case
+def replica_is_not_dialed_for_each_call():
+    node = Server()
+    demote(node)
+    a, begun = Client([node], trust=TRUST_ALL), time.monotonic()
+    for _ in range(200):
+        a("acquire job 60000 0", NO_QUORUM)
+    assert statistic(node, "total_connections_received") < 20 + 10 * (time.monotonic() - begun)
+
+
+@case
+def late_reply_of_a_replica_spoils_no_release():
+    nodes = servers(3)
+    proxy = Proxy(nodes[2])
+    a = Client([*nodes[:2], proxy], trust=TRUST_ALL)
+    await_connections(a, nodes)
+    nodes[0].pause()  # so the third server owes no reply afterwards
+    a("acquire job 60000 0")
+    nodes[0].resume()
+    demote(nodes[2])
+    arrived, go = proxy.hold("down", b"READONLY")
+    a("extend 90000")
+    arrived()
+    nodes[2]("REPLICAOF", "NO", "ONE")
+    nodes[0].kill()
+    time.sleep(0.1)  # A younger connection is kept anyway.
+    proxy.once("up", lambda data: go() or data)
+    a("release")
+
+
+@case
+def idle_connection_is_kept_alive():
+    a = Client(servers(1))
+    a("cycles 1")
+    a("keepalive", 15)
+
+
+@case_with([DEFAULT_TIMEOUT], [50])
+def own_key_blocks_nobody_after_a_stall(timeout):
+    """The stall outlasts a connection of each client, or several with the shorter timeout."""
+    (node,) = used_servers(1)
+    clients = {f"job{i}": Client([node], node_timeout_ms=timeout, fence=i % 2 * QUORUM) for i in range(10)}
+    for name, client in clients.items():
+        client(f"acquire first-{name} 1000 30000")
+    node.pause()
+    for name, client in clients.items():
+        client.send(f"acquire {name} 600000 30000")
+    time.sleep(3)
+    node.resume()
+    for client in clients.values():
+        client.expect()
+
+
+@case
+@lite_only("it looks for lite's requests")
+def abandoned_connection_has_a_release_for_each_take():
+    """All of it must be in the 16 KB that a server reads before it notices the close."""
+    backlogs = []
+    a = Client(listen(lambda link: backlogs.append(link.makefile("rb").read())), node_timeout_ms=20, fence=QUORUM, trust=TRUST_ALL)
+    until(lambda: a("acquire job 60000 0", NO_QUORUM) and len(backlogs) > 3)
+    for sent in backlogs:
+        assert sent.count(b"\ntake_fenced\r\n") == sent.count(b"'DEL'") and len(sent) <= 16384, len(sent)
+
+
+@case
+def exit_leaves_no_key_on_a_stalled_server():
+    nodes = used_servers(3)
+    nodes[2].pause()
+    a = Client(nodes, fence=QUORUM)
+    for command in "acquire job 600000 0", *["extend 600000"] * 6, "release":
+        a(command)
+    a.close()
+    nodes[2].resume()
+    until(lambda: statistic(nodes[2], "connected_clients") <= 2)  # ours, and that of used_servers
+    assert not nodes[2]("EXISTS", KEY)
+
+
+@case
+def reply_is_read_after_a_pause():
+    proxy = Proxy(Server())
+    a = Client([proxy], node_timeout_ms=3000)
+    a("acquire job 60000 30000")
+    arrived, go = proxy.hold("down")
+    a.send("extend 60000")
+    arrived()
+    a.process.send_signal(signal.SIGUSR1)
+    os.waitpid(a.process.pid, os.WUNTRACED)
+    go()
+    time.sleep(3)
+    a.process.send_signal(signal.SIGCONT)
+    a.expect()
+
+
+@case
+def error_names_the_port():
+    node = Server()
+    node.kill()
+    error = Client([node])("cycles 1", NO_QUORUM).error
+    assert str(node.port) in error and "refused" in error, error
+
+
+@case
+def error_names_maxclients():
+    node = Server()
+    node("ACL", "SETUSER", "u", "on", ">secret", "~*", "+@all")
+    Client([node])("cycles 1")
+    node("CONFIG", "SET", "maxclients", 1)
+    for url in node.url, node.url.replace("//", "//u:secret@"):
+        error = Client(url)("cycles 1", NO_QUORUM).error
+        assert re.search("max.*clients", error), error
+
+
+@case
+@lite_only("the full edition can lock without INFO")
+def error_names_a_denied_info():
+    node = Server()
+    node("ACL", "SETUSER", "default", "-info")
+    assert "INFO" in Client([node])("cycles 1", AUTH).error
+
+
+@case
+def error_names_a_dead_fence_server():
+    nodes = used_servers(3)
+    nodes[1].kill()
+    error = Client(nodes, fence=NODE, fence_node=1)("cycles 1", NO_QUORUM).error
+    assert str(nodes[1].port) in error and "fence_node" in error, error
+
+
+main()
