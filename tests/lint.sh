@@ -111,7 +111,7 @@ lint_c() {
     fi
     # shellcheck disable=SC2016 # expanded by the inner shell
     printf '%s\0' "${files[@]}" | xargs -0 -n 1 -P "$(nproc)" sh -c '
-        said=$(clang-tidy --quiet -p "$0" --extra-arg=-iquote"$PWD/lib" --extra-arg=-I"$PWD/include" --extra-arg=-O0 \
+        said=$(clang-tidy --quiet -p "$0" --extra-arg=-iquote"$PWD/lib" --extra-arg=-I"$PWD/include" --extra-arg=-I"$PWD/lite" --extra-arg=-O0 \
             --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes="${LINT_MAX_NODES:-225000}" --line-filter="[{\"name\":\"$1\"}]" "$1" 2>&1) || { echo "$said"; exit 1; }' "$work/c" || status=1
     return "$status"
 }
