@@ -67,6 +67,7 @@ def silent_minority_delays_nothing():
 
 
 @case
+@lite_only("a full client repeats a split attempt within the call (S4.18)")
 def split_vote_waits_once_for_a_silent_server():
     nodes = used_servers(3)
     nodes[0].pause()
@@ -316,11 +317,13 @@ def release_does_not_wait_for_a_login():
 @case_with([1], [3])
 def forgotten_script_costs_no_call(count):
     nodes = servers(count)
-    a = Client(nodes, fence=QUORUM)
+    a = Client(nodes, fence=QUORUM, cleanup_timeout_ms=30000)
     for command in ["acquire job 60000 0", "extend 60000", "release"] * 2:
         for node in nodes:
             node("SCRIPT", "FLUSH")
         a(command)
+    if EDITION == "full":  # It reads a late NOSCRIPT, and repeats the release, only in its next call.
+        a("free")
     await_no_key(nodes)
 
 

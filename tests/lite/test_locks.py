@@ -88,7 +88,7 @@ def half_is_no_quorum():
     nodes = used_servers(4)
     for node in nodes[:2]:
         node("SET", KEY, "other")
-    a = Client(nodes)
+    a = Client(nodes, cleanup_timeout_ms=30000)
     a("acquire job 60000 0", BUSY)
     if EDITION == "lite":  # A full client may know the result before it has asked these two.
         until(lambda: all(node.calls("del") == 2 for node in nodes[2:]), 10)
