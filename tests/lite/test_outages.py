@@ -82,6 +82,39 @@ def late_reply_of_a_replica_spoils_no_release():
 
 
 @case
+@lite_only("it holds back the reply to lite's script")
+def slowest_server_fails_over_too():
+    """Its refusal of each take arrives only after the release was sent."""
+    *nodes, old, new = servers(4)
+    address = Proxy(old)
+    a = Client([*nodes, address], trust=TRUST_ALL)
+    await_connections(a, [*nodes, old])
+    demote(old)
+    address.server = new
+
+    def has_moved():
+        _, go = address.hold("down")
+        a("cycles 1")
+        go()
+        time.sleep(0.1)
+        return new.calls("set") > 0
+
+    until(has_moved, 10)
+
+
+@case
+def denial_may_quote_any_user_name():
+    """Newer servers name the user."""
+
+    def deny(link):
+        for line in link.makefile("rb"):
+            if line.startswith(b"*"):
+                link.sendall(b"-NOPERM User APP_READONLY has no permissions\r\n")
+
+    Client(listen(deny), trust=TRUST_ALL)("cycles 1", AUTH)
+
+
+@case
 def idle_connection_is_kept_alive():
     a = Client(servers(1))
     a("cycles 1")
