@@ -41,7 +41,7 @@ def output(*command):
 def programs_of_the_readme(compiler):
     copy_the_files()
     first, second = re.findall(r"(?s)```c\n(.*?)```", (ROOT / "README.md").read_text())
-    second = FULL + "#include <stdio.h>\nint main(void) {\n" + second + "rl_client_free(client); return rc; }\n"
+    second = FULL + "#include <stdio.h>\nint main(void) {\n" + second + "}\n"
     for source, count, expected in (first, 1, r"locked\nok\n"), (second, 3, r"token \d{16}\n"):
         nodes = used_servers(count)
         for i, node in enumerate(nodes):
@@ -107,6 +107,13 @@ def vendor_hiredis(folder):
 def vendored_hiredis_comes_first(folder, *flags):
     vendor_hiredis(folder)
     assert hiredis_header(*flags) == Path(folder, "hiredis.h")
+
+
+@case
+def vendored_sources_come_before_pkg_config():
+    vendor_hiredis("deps/hiredis")
+    Path("deps/hiredis/hiredis.c").touch()
+    assert hiredis_header("-Ideps", f"-I{hiredis_header().parent}") == Path("deps/hiredis/hiredis.h")
 
 
 @case
