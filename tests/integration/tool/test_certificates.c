@@ -124,7 +124,8 @@ static void await_waiter(const char *name)
 {
     int64_t end = ts_mono_ms() + (int64_t)SOON * ts_slowness();
 
-    while (!strstr(output_of((const char *[]){TOOL, "status", FILES, "--json", name, NULL}), "\"waiting\":1"))
+    while (
+        !strstr(output_of((const char *[]){TOOL, "status", FILES, "--node-timeout", "4s", "--json", name, NULL}), "\"waiting\":1"))
         ts_check(!ts_is_past(end), "nobody waits: %s", output);
 }
 
@@ -158,18 +159,23 @@ static void await_renewal(struct tool *holder, const char *key)
 
 /* ---- Renewed files are followed -------------------------------------------------------------- */
 
+/* Each of the six tools tries each server about once a second. On a busy machine, those handshakes outlast the default node timeout,
+ * so a tool sees timeouts in place of the refusals. An election's lease must be ten node timeouts. */
+#define PATIENT "--trust", "all", "--node-timeout", "4s", "-t", "48s"
+
 static void check_all_roles_follow(enum side side)
 {
-    struct tool leader = start("elect", FILES, "--trust", "all", "--once", "-t", "20s", "office", UNTIL_DONE);
-    struct tool holder = start_holder("20s");
+    struct tool leader = start("elect", FILES, "--once", PATIENT, "office", UNTIL_DONE);
+    struct tool holder = start("run", FILES, PATIENT, "job", UNTIL_DONE);
     int watch;
 
+    await_text(&holder, "ready");
     await_text(&leader, "ready");
     watch = watch_reads();
-    struct tool poller = start("wait", FILES, "job");
+    struct tool poller = start("wait", FILES, "--node-timeout", "4s", "job");
     assert_true(is_read_within(watch, SOON));
-    struct tool waiter = start("run", FILES, "--trust", "all", "job", "--", "true");
-    struct tool standby = start("elect", FILES, "--trust", "all", "--once", "--label", "standby", "office", "--", "sleep", "600");
+    struct tool waiter = start("run", FILES, PATIENT, "job", "--", "true");
+    struct tool standby = start("elect", FILES, PATIENT, "--once", "--label", "standby", "office", "--", "sleep", "600");
     struct tool observer = start("elect", FILES, "--trust", "all", "--observe", "office");
     await_text(&observer, "\n");
     await_waiter("job");
@@ -330,8 +336,7 @@ static void a_hanging_file_does_not_hold_up_the_keeper(void **state)
     expect_end(&holder, "holder", LOST);
 }
 
-/* One case at a time: under ASan, the refused handshakes of six tools take about half a core. Five such cases overload two cores,
- * and then handshakes outlast the node timeout. */
+/* One case at a time: under ASan, one can need half a core, which is more than this program gets beside others. */
 TOOL_MAIN(1, "certificates", ts_test(new_ca_on_three_servers), ts_test(new_pair_on_three_servers), ts_test(new_ca_behind_sentinel),
           ts_test(new_pair_behind_sentinel), ts_test(new_ca_in_a_cluster), ts_test(new_pair_in_a_cluster),
           ts_test(one_refusal_can_rule_out_a_larger_quorum), ts_test(a_refusing_minority_is_not_followed),

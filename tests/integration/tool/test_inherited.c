@@ -9,7 +9,7 @@
 #include <sysexits.h>
 
 #define AWAIT(condition)                                                                                                           \
-    for (int64_t end_ = ts_mono_ms() + (int64_t)SOON * ts_slowness(); !(condition); ts_sleep_ms(20))                               \
+    for (int64_t end_ = ts_mono_ms() + (int64_t)SOON * ts_slowness(); !(condition); ts_sleep_ms(200))                              \
     ts_check(!ts_is_past(end_), "%s: waited in vain for %s", name, #condition)
 
 enum state { ALL_CLOSED, OUTPUT_CLOSED, FEW_DESCRIPTORS, FULL_LOG, OUTAGE };
@@ -36,7 +36,7 @@ static const struct row {
 };
 
 /* The job's first process ends at once. It leaves a worker that ignores SIGTERM, and writes its journal until it is told to end. */
-static const char job[] = "ulimit -Sn 64; trap '' TERM; (until [ -e $TREE.done ]; do echo work >>$TREE; sleep 0.05; done) &";
+static const char job[] = "ulimit -Sn 64; trap '' TERM; (until [ -e $TREE.done ]; do echo work >>$TREE; sleep 0.5; done) &";
 static const char rival[] = "0123456789abcdef0123456789abcdef:rival";
 
 static enum state inherited;
@@ -73,14 +73,14 @@ static int exec_in_state(int out, void *arguments)
 /* One fewer makes the tool refuse. A candidate would wait for ever with too few, so the search goes downwards. */
 static void find_fewest_descriptors(const char *command)
 {
-    for (descriptors = 20; descriptors > 0; descriptors--) {
+    for (descriptors = 16; descriptors > 0; descriptors--) {
         const char *arguments[] = {TOOL, command, "--trust=all", "--ttl=60s", "--node-timeout=5s", "probe", "true", NULL};
         struct tool tool = {.child = ts_child_start(exec_in_state, arguments)};
 
         if (end_of(&tool) != 0)
             break;
     }
-    ts_between((int64_t)++descriptors, 4, 20);
+    ts_between((int64_t)++descriptors, 4, 16);
 }
 
 /* The long paths make a message as long as the grant for which the job's process waits. */
@@ -278,8 +278,8 @@ static void the_keeper_kills_without_descriptors(void **state)
     ts_equal(end_of(&tool), -SIGKILL);
 }
 
-TOOL_MAIN(13, "inherited", ts_test(a_grace_period_counts_as_seen_held), ts_test(run_in_an_outage), ts_test(elect_in_an_outage),
-          ts_test(run_with_a_full_log), ts_test(elect_with_a_full_log), ts_test(run_with_all_streams_closed),
-          ts_test(elect_with_all_streams_closed), ts_test(run_with_output_closed), ts_test(elect_with_output_closed),
-          ts_test(run_with_few_descriptors), ts_test(elect_with_few_descriptors), ts_test(closed_streams_stay_closed),
+TOOL_MAIN(6, "inherited", ts_test(run_in_an_outage), ts_test(run_with_a_full_log), ts_test(run_with_all_streams_closed),
+          ts_test(run_with_output_closed), ts_test(run_with_few_descriptors), ts_test(a_grace_period_counts_as_seen_held),
+          ts_test(closed_streams_stay_closed), ts_test(elect_with_all_streams_closed), ts_test(elect_with_output_closed),
+          ts_test(elect_with_few_descriptors), ts_test(elect_in_an_outage), ts_test(elect_with_a_full_log),
           ts_test(the_keeper_kills_without_descriptors))
