@@ -17,7 +17,7 @@ from pathlib import Path
 
 import cpp
 import data
-import lite
+import lite_edition
 import one_file
 import owners
 import programs
@@ -70,7 +70,7 @@ def main():
         print("SKIP:", reason)
         return 77
     pattern = os.environ.get("RL_TEST_CASE", "*")
-    modules = (programs, cpp, one_file, lite, tool, data, owners)
+    modules = (programs, cpp, one_file, lite_edition, tool, data, owners)
     checks = [check for module in modules for check in module.CHECKS if fnmatch.fnmatch(check.__name__, pattern)]
     if not checks or not releases.COMMITS:
         sys.exit("there is nothing to check")
