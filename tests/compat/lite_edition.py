@@ -18,7 +18,7 @@ def build(program, source, header, implementation):
 
 def lite_programs_run(old, new):
     old.require("1.0", "lite edition")
-    constants_keep_their_values(*(types.SimpleNamespace(include=version.source / "lite") for version in (old, new)))
+    constants_keep_their_values(*(types.SimpleNamespace(include=version.source / "lite") for version in (old, new)), more_than=20)
     with Servers(1) as servers:
         example = build(servers.directory / "example", old.source / "examples/lite.c", new, new)
         expect("step 3 with token" in output(example, servers.urls, "example"), "the release's example did not finish")
