@@ -97,6 +97,13 @@ def hiredis_header(*flags):
     return Path(re.search(r"\S*\bhiredis\.h", output("cc", "-M", *flags, "redlatch_lite.c"))[0])
 
 
+def flag_of_pkg_config():
+    folder = hiredis_header().parent
+    if not (folder.parent / "stdio.h").exists():
+        raise Skip("the installed hiredis is not the system's")
+    return f"-I{folder}"
+
+
 def vendor_hiredis(folder):
     """A copy of the installed headers stands in for a project's own hiredis."""
     copy_the_files()
@@ -109,11 +116,13 @@ def vendored_hiredis_comes_first(folder, *flags):
     assert hiredis_header(*flags) == Path(folder, "hiredis.h")
 
 
-@case
-def vendored_sources_come_before_pkg_config():
-    vendor_hiredis("deps/hiredis")
-    Path("deps/hiredis/hiredis.c").touch()
-    assert hiredis_header("-Ideps", f"-I{hiredis_header().parent}") == Path("deps/hiredis/hiredis.h")
+@case_with(["deps/hiredis", "-Ideps"], ["deps/hiredis", "-Ideps", "sources"], ["deps/src", "-Ideps/src", "sources"])
+def vendored_hiredis_comes_before_pkg_config(folder, flag, has_sources=False):
+    vendor_hiredis(folder)
+    if has_sources:
+        Path(folder, "hiredis.c").touch()
+        Path(folder, "sds.c").touch()
+    assert hiredis_header(flag, flag_of_pkg_config()) == Path(folder, "hiredis.h")
 
 
 @case
@@ -125,11 +134,12 @@ def hiredis_with_other_sds_names():
     assert not (said := build(LITE, "-fsyntax-only", "-Ideps", "redlatch_lite.c")), said
 
 
-@case
-def other_file_named_hiredis_h():
+@case_with([False], [True])
+def other_file_named_hiredis_h(with_pkg_config):
     copy_the_files()
+    flags = [flag_of_pkg_config()] if with_pkg_config else []
     Path("hiredis.h").write_text("class Hiredis {};\n")
-    assert not (said := build(LITE, "-fsyntax-only", "-I.", "redlatch_lite.c")), said
+    assert not (said := build(LITE, "-fsyntax-only", "-I.", *flags, "redlatch_lite.c")), said
 
 
 @case_with(["gcc", "-Warith-conversion"], ["clang", "-Wextra-semi-stmt", "-Wreserved-id-macro"])
