@@ -233,7 +233,7 @@ static void exclusion(int count)
     start_remembering_servers(&servers, count);
     struct crowd crowd = {.kills = 0};
     start_crowd(&crowd);
-    int64_t end = ts_mono_ms() + 3 * SOON;
+    int64_t end = ts_mono_ms() + 3 * SOON * ts_slowness();
     for (int round = 0; round < 2 || (too_little(&crowd) && ts_mono_ms() < end); round++) { /* killed holders cost time */
         ts_server *victim = servers.at[round % count], *other = servers.at[(round + 1) % count];
         let_work(&crowd, 400);

@@ -443,17 +443,23 @@ ON_1_AND_3(waiters_are_served_in_order)
     rl_client_free(client);
 }
 
+/* A lease or wait that outlasts the start of hundreds of threads, which can take longer than LONG under valgrind. */
+static int64_t crowd_ms(void)
+{
+    return (int64_t)LONG * ts_slowness();
+}
+
 /* More readers than one script admits, all of one client. */
 static void two_hundred_readers_enter_together(void **state)
 {
     enum { COUNT = 200 };
     static struct waiter readers[COUNT];
     rl_client *client = connected(1);
-    rl_lock *writer = hold_in(client, WRITER, LONG);
+    rl_lock *writer = hold_in(client, WRITER, crowd_ms());
 
     (void)state;
     for (int i = 0; i < COUNT; i++)
-        start_waiter(&readers[i], client, request_in(READER, LONG, LONG));
+        start_waiter(&readers[i], client, request_in(READER, crowd_ms(), crowd_ms()));
     AWAIT(queued() == COUNT);
     ts_equal(rl_release(writer), RL_OK);
     for (int i = 0; i < COUNT; i++)
@@ -1199,7 +1205,7 @@ static void *work(void *arg)
 {
     struct worker *worker = arg;
     struct crowd *crowd = worker->crowd;
-    rl_request request = request_in(worker->mode, LONG, LONG);
+    rl_request request = request_in(worker->mode, LONG, crowd_ms());
     rl_lock *lock;
 
     for (int64_t asked = ts_mono_ms(); !crowd->stop && rl_acquire_with(worker->client, &request, NULL, &lock) == RL_OK;
@@ -1233,6 +1239,7 @@ static struct cost measure(int nodes, int mode, int count, int turns)
     rl_client *client = connected(nodes);
     rl_lock *gate = taken_everywhere(client, "doc", nodes);
 
+    ts_equal(rl_extend(gate, crowd_ms(), NULL), RL_OK);
     for (int i = 0; i < count; i++) {
         workers[i] = (struct worker){.crowd = &crowd, .client = connected(nodes), .mode = mode == READER && !i ? WRITER : mode};
         ts_equal(pthread_create(&workers[i].thread, NULL, work, &workers[i]), 0);
