@@ -106,7 +106,7 @@ lint_c() {
     else
         rm -rf "$work/c"
         # shellcheck disable=SC2086 # several words
-        CC=clang CXX=clang++ meson setup "$work/c" $options >/dev/null
+        CC=clang CXX=clang++ meson setup "$work/c" $options >/dev/null || return
         echo "$options" >"$work/c/options"
     fi
     # shellcheck disable=SC2016 # expanded by the inner shell
