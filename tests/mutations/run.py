@@ -71,7 +71,7 @@ class Sources:
     def mutated(self, mutation):
         """The new text of each file that the mutation changes."""
         changed = {}
-        is_lite = mutation.test.startswith("lite/")
+        is_lite = mutation.test.startswith("lite/") or (mutation.test == "compat" and mutation.case.startswith("lite_"))
         edition = {path: text for path, text in self.dense.items() if (path.parts[0] == "lite") == is_lite}
         for old, new in mutation.edits:
             old = without_blanks(old)
