@@ -116,13 +116,25 @@ def vendored_hiredis_comes_first(folder, *flags):
     assert hiredis_header(*flags) == Path(folder, "hiredis.h")
 
 
-@case_with(["deps/hiredis", "-Ideps"], ["deps/hiredis", "-Ideps", "sources"], ["deps/src", "-Ideps/src", "sources"])
-def vendored_hiredis_comes_before_pkg_config(folder, flag, has_sources=False):
+@case_with(
+    ["deps/hiredis", "-Ideps"],
+    ["deps/hiredis", "-Ideps", "sds.c"],
+    ["deps/hiredis", "-Ideps", "deps/hiredis/hiredis.c", "deps/hiredis/sds.c"],
+    ["deps/src", "-Ideps/src", "deps/src/hiredis.c", "deps/src/sds.c"],
+)
+def vendored_hiredis_comes_before_pkg_config(folder, flag, *sources):
     vendor_hiredis(folder)
-    if has_sources:
-        Path(folder, "hiredis.c").touch()
-        Path(folder, "sds.c").touch()
+    for source in sources:
+        Path(source).touch()
     assert hiredis_header(flag, flag_of_pkg_config()) == Path(folder, "hiredis.h")
+
+
+@case
+def pkg_config_comes_before_a_copy_off_the_include_path():
+    copy_the_files()
+    installed, flag = hiredis_header(), flag_of_pkg_config()
+    vendor_hiredis("hiredis")
+    assert hiredis_header(flag) == installed
 
 
 @case
