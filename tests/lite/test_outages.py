@@ -51,6 +51,21 @@ def failover_behind_one_address(trust, serves_stale_data):
     assert new.calls("set") > 0
 
 
+@case_with([0], [2])
+@lite_only("a full client leaves a replica only when no reply is outstanding (docs/servers.md)")
+def busy_client_follows_a_failover(faster_servers):
+    """It locks in a loop, so the old primary always owes it a reply."""
+    *nodes, old, new = servers(faster_servers + 2)
+    address = Proxy(old, 0.05)
+    a = Client([*(Proxy(node, 0.005) for node in nodes), address], trust=TRUST_ALL)
+    a("cycles 1")
+    until(lambda: old.calls("del") > 0)
+    demote(old)
+    address.server = new
+    a("loop")
+    until(lambda: new.calls("set") > 0, 10)
+
+
 @case
 def replica_is_not_dialed_for_each_call():
     node = Server()
