@@ -2,6 +2,7 @@
 /* test_inherited.c - whatever state `run` and `elect` start in, the job runs only under the lock, and the status tells the truth.
  *
  * Each case is one such state, and goes through the whole table of what can happen to the lock. */
+#include "proxy.h"
 #include "tool.h"
 
 #include <fcntl.h>
@@ -265,6 +266,25 @@ static void a_grace_period_counts_as_seen_held(void **state)
     ts_servers_stop(&all);
 }
 
+/* The first attempt times out. The wait then adapts to the slow server, which an inspection does not. */
+static void a_slow_server_shows_the_holder(void **state)
+{
+    ts_server *slow = ts_server_start(NULL);
+    ts_proxy *proxy = ts_proxy_to(slow);
+
+    (void)state;
+    ts_set_px(slow, "rl:slow", rival, 600000);
+    ts_proxy_delay(proxy, TS_DOWN, 300);
+    struct tool tool = start("run", "--urls", ts_proxy_url(proxy), "--trust=all", "--node-timeout=200ms", "slow", "true");
+    AWAIT(ts_calls(slow, "zadd"));
+    ts_sleep_ms(3000); /* Events come at most once a second. */
+    ts_proxy_stop(proxy);
+    ts_sleep_ms(FIRST_RETRIES_MS);
+    kill(tool.child.pid, SIGTERM);
+    ts_equal(end_of(&tool), -SIGTERM);
+    ts_server_stop(slow);
+}
+
 /* As if another thread had taken the reserved descriptors, or the system had none left. The front is gone, and cannot help. */
 static void the_keeper_kills_without_descriptors(void **state)
 {
@@ -282,4 +302,4 @@ TOOL_MAIN(6, "inherited", ts_test(run_in_an_outage), ts_test(run_with_a_full_log
           ts_test(run_with_output_closed), ts_test(run_with_few_descriptors), ts_test(a_grace_period_counts_as_seen_held),
           ts_test(closed_streams_stay_closed), ts_test(elect_with_all_streams_closed), ts_test(elect_with_output_closed),
           ts_test(elect_with_few_descriptors), ts_test(elect_in_an_outage), ts_test(elect_with_a_full_log),
-          ts_test(the_keeper_kills_without_descriptors))
+          ts_test(the_keeper_kills_without_descriptors), ts_test(a_slow_server_shows_the_holder))
