@@ -162,6 +162,17 @@ static inline int take(rl_client *client, const char *name, int64_t ttl_ms, int6
     return rl_acquire_with(client, &request, report, ret_lock);
 }
 
+/* Under valgrind, a tight lease can run out between the last vote and the return, which ends even a wait. */
+static inline rl_lock *taken_with_retries(rl_client *client, const char *name, int64_t ttl_ms, int64_t wait_ms)
+{
+    rl_lock *lock = NULL;
+    int rc = RL_E_TOO_SLOW;
+    for (int i = 0; i < ts_slowness() && rc == RL_E_TOO_SLOW; i++)
+        rc = take(client, name, ttl_ms, wait_ms, NULL, &lock);
+    ts_equal(rc, RL_OK);
+    return lock;
+}
+
 /* A call that has to fail: *ret_lock must come back NULL. */
 static inline int refused(rl_client *client, const char *name, int64_t ttl_ms, int64_t wait_ms, rl_report *report)
 {

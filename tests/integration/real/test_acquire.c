@@ -439,9 +439,7 @@ static void too_slow_for(int64_t ttl_ms, const rl_options *options)
     }
     ts_proxy_clear(net.at[1]);
     ts_proxy_clear(net.at[2]);
-    rl_lock *lock = NULL;
-    ts_equal(rl_acquire(client, "a7", LONG, SOON, &lock), RL_OK);
-    ts_equal(rl_release(lock), RL_OK);
+    ts_equal(rl_release(taken_with_retries(client, "a7", LONG, SOON)), RL_OK);
     rl_client_free(client);
     rl_report_free(report);
     net_stop(&net);

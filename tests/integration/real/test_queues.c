@@ -17,13 +17,14 @@ static atomic_int holders, overlaps, served;
 static int acquire(rl_client *client, size_t count, rl_lock **ret)
 {
     static const char *const names[] = {"job", "another"};
+    int64_t ttl_ms = (int64_t)LONG * ts_slowness();
     rl_request request;
 
     if (count == 1)
-        return rl_acquire(client, "job", LONG, LONG / 2, ret);
+        return rl_acquire(client, "job", ttl_ms, ttl_ms / 2, ret);
     rl_request_init(&request);
-    request.ttl_ms = LONG;
-    request.wait_ms = LONG / 2;
+    request.ttl_ms = ttl_ms;
+    request.wait_ms = ttl_ms / 2;
     return rl_acquire_all(client, names, NULL, count, &request, NULL, ret);
 }
 

@@ -31,7 +31,7 @@ static void released_too_late(void **state)
     rl_client *client = patient(p.urls);
     rl_report *report = new_report();
     warm_up(client);
-    rl_lock *lock = taken(client, "r1", 100);
+    rl_lock *lock = taken(client, "r1", 100 * ts_slowness());
     await_end(lock);
     check_gone("rl:r1");
     ts_equal(rl_release_with(lock, 0, report), RL_LOST);
@@ -482,7 +482,7 @@ static void released_too_late_without_waiting(void **state)
 {
     (void)state;
     rl_client *client = patient(p.urls);
-    rl_lock *lock = taken(client, "quick", 100);
+    rl_lock *lock = taken(client, "quick", 100 * ts_slowness());
     await_end(lock);
     ts_equal(rl_release_with(lock, RL_NO_WAIT, NULL), RL_LOST);
     rl_client_free(client);

@@ -451,8 +451,7 @@ static void a_replica_is_promoted(void **state)
         start_pair(&pair);
         ts_proxy *proxy = ts_proxy_to(pair.at[0]);
         rl_client *holder = client_that_trusts(ts_proxy_url(proxy), trust), *other = client_that_trusts(ts_proxy_url(proxy), trust);
-        rl_lock *held;
-        ts_equal(take(other, "another", TTL, LONG, NULL, &held), RL_OK);
+        rl_lock *held = taken_with_retries(other, "another", TTL, LONG);
         ts_equal(rl_release(held), RL_OK);
         copy_data(pair.at[0], pair.at[1]);
         held = won(holder, TTL, NULL, 0);
