@@ -86,7 +86,7 @@ static void poll_cost_follows_the_replies(bool cluster)
     for (int unserved = 0; unserved < 2; unserved++) {
         int64_t small = poll_cost_us(32, unserved), large = poll_cost_us(256, unserved);
         printf("%d slots unserved: %lld us with 32 shards, %lld us with 256\n", unserved, (long long)small, (long long)large);
-        ts_between(large, 1, small * 64 * 3 / 2);
+        ts_took(large, 1, small * 64 * 3 / 2);
     }
 }
 
