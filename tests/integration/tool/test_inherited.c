@@ -153,14 +153,15 @@ static void pass_a_second_outage(const struct tool *tool)
 /* Nothing but the exit may wait for the log, so it is read only when the keeper is gone. */
 static void read_log(struct tool *tool, const char *message)
 {
-    char byte;
+    char byte, text[4096] = "";
+    size_t length = 0;
 
     AWAIT(!child_of(tool->child.pid));
-    while (read(tool->child.in, &byte, 1) == 1 && byte == '\n')
-        continue;
-    await_text(tool, message);
     while (read(tool->child.in, &byte, 1) == 1)
-        continue;
+        if ((length || byte != '\n') && length < sizeof text - 1)
+            text[length++] = byte;
+    ts_in_time(!strstr(text, "is not responding"), "the front has acted for the keeper: %s", text);
+    ts_check(strstr(text, message), "%s ended without \"%s\", but: %s", name, message, text);
 }
 
 static void check_row(const struct row *row)
@@ -195,6 +196,9 @@ static void check_row(const struct row *row)
         read_log(&tool, row->message);
     ts_check(!is_refused || !expected || !has_run(), "%s has run without the lock", name);
     int status = end_of(&tool);
+    /* The job has stopped in time. But a keeper that needs over half the margin to collect it is taken for hung. */
+    if (row->fate == LOST && expected == OWN_EXIT_LOST)
+        ts_in_time(status != 79, "%s: the front has acted for the keeper, or --exit-lost was ignored", name);
     ts_check(status == expected, "%s exits with %d instead of %d: %s", name, status, expected, tool.text);
     ts_check(expected || !ts_exists(server, key), "%s is not released", name);
     await_no_tree(name);
