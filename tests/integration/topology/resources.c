@@ -17,22 +17,24 @@ static int64_t lock_commands(ts_server *server)
     return calls + 3 * (ts_calls(server, "delex") + ts_calls(server, "delifeq"));
 }
 
-/* A slow grant costs a second look at the canary, so the count starts again after one. */
+/* A slow grant costs a second look at the canary, and a pause between cycles can bring the shard a placeholder (T13). The count
+ * starts again after either. */
 static int64_t commands_of_cycles(rl_client *client, ts_server *server, int cycles)
 {
     enum { SLOW_MS = 250 };
     for (int i = 0; i < 10; i++) { /* The first brief one includes the trial of that command. */
         cycle(client, "{b}x", LONG);
     }
-    int64_t before = lock_commands(server);
+    int64_t last_end = ts_mono_ms(), before = lock_commands(server);
     for (int counted = 0; counted < cycles;) {
-        int64_t start = ts_mono_ms();
         cycle(client, "{b}x", LONG);
         counted++;
-        if (ts_mono_ms() - start >= SLOW_MS) {
+        int64_t end = ts_mono_ms();
+        if (end - last_end >= SLOW_MS) {
             before = lock_commands(server);
             counted = 0;
         }
+        last_end = end;
     }
     return lock_commands(server) - before;
 }
