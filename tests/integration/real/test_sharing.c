@@ -503,6 +503,11 @@ static void readers_that_never_wait_do_not_overtake_a_writer(void **state)
 
     (void)state;
     check_nobody_overtakes(options);
+    /* A new client could guess one server from the addresses, so new run ids move the queue to another (S4.13). */
+    for (ts_server *first = keeper; keeper == first; keeper = p.at[queue_server()])
+        for (int i = 0; i < 3; i++)
+            ts_server_restart(p.at[i]);
+    check_nobody_overtakes(options);
     options.trust = RL_TRUST_AUTO;
     options.max_ttl_ms = LONG;
     check_nobody_overtakes(options);
