@@ -2,13 +2,14 @@
 """The second promise: what a release stored on the servers is read whole, and its clients work beside the new ones."""
 
 import contextlib
+import hashlib
 import itertools
 import json
 import os
 import re
 import signal
 
-from harness import PATIENCE_S, Cluster, Sentinel, Servers, ask, background, eventually, expect, expect_equal
+from harness import PATIENCE_S, Cluster, Sentinel, Servers, ask, background, eventually, expect, expect_equal, paused, server_info
 
 OK, BUSY, LOST = "0", "1", "2"
 NAMES = ("plain", "account{7}", "a{b", "a}b")  # the side keys of each kind of name are named differently
@@ -112,15 +113,29 @@ def store_records(old, new):
             expect_equal(servers.command("GET", key), ["e"], f"the value of {key}")
 
 
+def queue_lengths(paths):
+    return [int(ask(path, "ZCARD", "{rl:job}:queue")) for path in paths]
+
+
+def start_waiter(stack, version, servers, job):
+    """Returns once the waiter is in the queue. 0.2 picks the queue's server by the lock's name, and later versions by run id (S4.13).
+    From 0.7 on, the tool picks as soon as a quorum has answered. Pausing another server makes the right one part of that quorum."""
+    ranked = sorted(servers.sockets, key=lambda path: hashlib.sha1(server_info(path, "run_id").encode()).digest())
+    running = ranked[: servers.count // 2 + 1] if version.since("0.7") else ranked
+    before = queue_lengths(running)
+    with paused(ranked[len(running) :]):
+        process = stack.enter_context(version.start_tool(servers, "run", "-c", "job", job))
+        eventually(lambda: sum(queue_lengths(running)) == sum(before) + 1, f"a waiter of {version.name} in the queue")
+    if version.since("0.3"):
+        expect(queue_lengths(running)[0] == before[0] + 1, f"{version.name} queues on the wrong server")
+    return process
+
+
 @with_one_server_and_three
 def queues(old, new, servers):
-    """Each version's release serves the other's waiters, in order. With several servers, 0.2 picks the queue's server by the lock's
-    name, and later versions by the run ids that they have learned so far. Only the release's waiters surely share a queue then."""
+    """Each version's release serves the other's waiters, in order. With several servers, 0.2 may have a queue of its own."""
     journal, token = servers.directory / "journal", servers.directory / "token"
     waiters = (old, new, new, old)
-
-    def waiting():
-        return sum(map(int, servers.command("ZCARD", "{rl:job}:queue")))
 
     # The tool exits once a quorum has answered. A server without the canary or the key would keep no waiter in its queue.
     old.tool_output(servers, "trust", "--vouch", "-y")
@@ -129,14 +144,14 @@ def queues(old, new, servers):
     with contextlib.ExitStack() as stack:
         processes = []
         for place, version in enumerate(waiters, 1):
-            processes.append(stack.enter_context(version.start_tool(servers, "run", "-c", "job", f"echo {place} >>{journal}")))
-            eventually(lambda place=place: waiting() == place, f"waiter {place}, of {version.name}, in the queue")
+            processes.append(start_waiter(stack, version, servers, f"echo {place} >>{journal}"))
+            expect_equal(sum(queue_lengths(servers.sockets)), place, "the waiters on all servers")
             if place == 1:
                 expect_equal(status_of(new, servers, "job")["waiting"], 1, "the release's waiters, as the new version counts them")
         new.tool_output(servers, "unlock", "--token-file", token, "job")
         expect_equal([process.wait(PATIENCE_S) for process in processes], [0] * len(waiters), "the exit codes of the waiters")
     turns = journal.read_text().split()
-    queue = "1234" if servers.count == 1 else "14"
+    queue = "1234" if servers.count == 1 or old.since("0.3") else "14"
     expect_equal([place for place in turns if place in queue], list(queue), "the order of the turns")
 
 

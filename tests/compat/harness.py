@@ -107,8 +107,8 @@ class Version:
         output("meson", "install", "-C", self.build)
 
     def since(self, release):
-        """Whether this release is that one or a later one."""
-        return [*map(int, self.name.split("."))] >= [*map(int, release.split("."))]
+        """Whether this is that release, a later one, or the new version, which has no number."""
+        return not self.name[0].isdigit() or [*map(int, self.name.split("."))] >= [*map(int, release.split("."))]
 
     def require(self, release, feature):
         if not self.since(release):
@@ -177,6 +177,22 @@ def is_up(path):
     with contextlib.suppress(OSError):
         return ask(path, "PING") == "PONG"
     return False
+
+
+def server_info(path, field):
+    return dict(line.split(":", 1) for line in ask(path, "INFO", "server").splitlines() if ":" in line)[field]
+
+
+@contextlib.contextmanager
+def paused(paths):
+    """These servers answer nothing until the block is left."""
+    with contextlib.ExitStack() as stack:
+        for path in paths:
+            pid = int(server_info(path, "process_id"))
+            stack.callback(os.kill, pid, signal.SIGCONT)
+            os.kill(pid, signal.SIGSTOP)
+            os.waitpid(pid, os.WUNTRACED)
+        yield
 
 
 class Servers:
