@@ -118,7 +118,7 @@ def queue_lengths(paths):
 
 
 def start_waiter(stack, version, servers, job):
-    """Returns once the waiter is in the queue. 0.2 picks the queue's server by the lock's name, and later versions by run id (S4.13).
+    """Returns once the waiter has queued. 0.2 picks the queue's server by the lock's name, and later versions by run id (S4.13).
     From 0.7 on, the tool picks as soon as a quorum has answered. Pausing another server makes the right one part of that quorum."""
     ranked = sorted(servers.sockets, key=lambda path: hashlib.sha1(server_info(path, "run_id").encode()).digest())
     running = ranked[: servers.count // 2 + 1] if version.since("0.7") else ranked
