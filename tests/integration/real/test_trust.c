@@ -451,11 +451,9 @@ static void a_replica_is_promoted(void **state)
         start_pair(&pair);
         ts_proxy *proxy = ts_proxy_to(pair.at[0]);
         rl_client *holder = client_that_trusts(ts_proxy_url(proxy), trust), *other = client_that_trusts(ts_proxy_url(proxy), trust);
-        rl_lock *held = taken_with_retries(other, "another", TTL, LONG);
-        int64_t lease_end = ts_now_ms();
-        lease_end += rl_lock_remaining_ms(held);
-        int rc = rl_release(held); /* Under valgrind, the first grant can use up most of its lease. */
-        ts_check(rc == RL_OK || (rc == RL_LOST && ts_now_ms() >= lease_end), "%s", rl_strstatus(rc));
+        rl_lock *held;
+        ts_equal(take(other, "another", (int64_t)TTL * ts_slowness(), LONG, NULL, &held), RL_OK);
+        ts_equal(rl_release(held), RL_OK);
         copy_data(pair.at[0], pair.at[1]);
         held = won(holder, TTL, NULL, 0);
         ts_proxy_target(proxy, ts_server_port(pair.at[1]));
