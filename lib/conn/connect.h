@@ -60,6 +60,7 @@ void rli_node_lose_owed(struct rli_node *node, bool died, int outcome, int sys_e
 void rli_node_notice_misplaced(struct rli_node *node, const struct rli_reply *reply, rli_instant now);
 /* Closes a ready connection that owes nothing. The next one resolves the name again, and begins with another address. */
 void rli_node_move_on(struct rli_node *node);
+/* Ends a connection that is no longer wanted: once it is idle, or at its deadline if it has one. */
 void rli_node_leave_misplaced(struct rli_node *node, rli_instant now);
 
 #endif
