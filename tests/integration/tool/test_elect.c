@@ -46,6 +46,27 @@ static void stands_again_after_a_loss(void **state)
     ts_equal(end_of(&tool), -SIGTERM);
 }
 
+/* Each write to the log takes longer than it takes to win again and start the command. */
+static void a_loss_is_logged_before_the_next_term(void **state)
+{
+    char preload[TS_PRELOAD_SIZE];
+
+    (void)state;
+    struct tool tool =
+        start_program("env", ts_preload(SLOW_LOG, preload), "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0", TOOL, "elect",
+                      "-t", "9s", "logged", "sh", "-c", "echo started; sleep 1; echo working; exec sleep 600");
+    await_text(&tool, "working\n");
+    tool.length = 0;
+    tool.text[0] = '\0';
+    ts_del(server, "rl:logged");
+    await_text(&tool, "working\n");
+    ts_check(!strncmp(tool.text, "redlatch: logged: ", 18), "%s", tool.text);
+    /* The tool waits for its log for a second at most. */
+    ts_in_time(strstr(tool.text, "started\nworking\n"), "%s", tool.text);
+    kill(tool.child.pid, SIGTERM);
+    ts_equal(end_of(&tool), -SIGTERM);
+}
+
 /* A pipe can be read only once. The second command is in the caller's process group, ignores what the caller ignored, and has no
  * descriptor more than the first. */
 static void a_later_term_is_like_the_first(void **state)
@@ -145,4 +166,5 @@ static void shows_who_leads(void **state)
 
 TOOL_MAIN(5, "elect", ts_test(ends_with_the_command), ts_test(another_stands_by), ts_test(stands_again_after_a_loss),
           ts_test(ends_after_a_loss), ts_test(stops_before_its_term_ends), ts_test(told_before_a_loss), ts_test(shows_who_leads),
-          ts_test(a_later_term_is_like_the_first), ts_test(the_config_file_sets_the_node_timeout))
+          ts_test(a_later_term_is_like_the_first), ts_test(the_config_file_sets_the_node_timeout),
+          ts_test(a_loss_is_logged_before_the_next_term))
