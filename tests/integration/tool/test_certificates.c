@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_certificates.c - the tool rereads its TLS files when refused certificates alone rule out a quorum, and only then. */
+/* test_certificates.c - the tool rereads its TLS files when refused certificates alone rule out a quorum, or when its own has
+ * expired and too few servers work. */
 #include "tool.h"
 
 #include "../tls/certs.h"
@@ -36,7 +37,7 @@ static void make_files(void)
     ts_make_dir(dir, sizeof dir);
     ts_equal(chdir(dir), 0);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        make_cert(dir, names[i], NULL, names[i], "IP:127.0.0.1", 2);
+        make_cert(dir, names[i], NULL, names[i], "IP:127.0.0.1", strcmp(names[i], "client1") == 0 ? 2 : 20);
     shell(
         "cp server1.crt ca.pem; cat client1.* >client.pem; cat server1.* >identity.pem; cat server?.crt client1.crt >trusted.pem");
     snprintf(identity, sizeof identity, "%s/identity.pem", dir);
@@ -69,6 +70,7 @@ static bool is_read_within(int watch, int ms)
 
 /* ---- Servers --------------------------------------------------------------------------------- */
 
+/* The last server has a clock of its own. */
 static void start_servers(int count)
 {
     make_files();
@@ -78,8 +80,10 @@ static void start_servers(int count)
         int guard;
 
         snprintf(port, sizeof port, "%d", ts_port_reserve(&guard));
-        all.at[all.count] = ts_server_start((const char *const[]){"--tls-port", port, "--tls-cert-file", identity, "--tls-key-file",
-                                                                  identity, "--tls-ca-cert-file", trusted, NULL});
+        const char *const args[] = {
+            "--tls-port", port, "--tls-cert-file", identity, "--tls-key-file", identity, "--tls-ca-cert-file", trusted, NULL};
+
+        all.at[all.count] = ts_server_start_with(&(ts_server_options){.args = args, .own_clock = all.count == count - 1});
         snprintf(all.urls + length, sizeof all.urls - length, "%srediss://127.0.0.1:%s", length ? "," : "", port);
     }
     setenv("REDLATCH_URLS", all.urls, 1); /* NOLINT(concurrency-mt-unsafe): there is one thread */
@@ -285,6 +289,27 @@ static void one_refusal_can_rule_out_a_larger_quorum(void **state)
     expect_end(&holder, "holder", LOST);
 }
 
+/* One server restarts after the old pair has expired, and later another goes down. */
+static void an_expired_pair_is_replaced_in_an_outage(void **state)
+{
+    (void)state;
+    start_servers(3);
+    shell("cat client2.crt >>trusted.pem");
+    for (int i = 0; i < all.count; i++)
+        ts_ok(all.at[i], "CONFIG SET tls-ca-cert-file %s/./trusted.pem", dir);
+    struct tool holder = start_holder("15s");
+    ts_await_key(&all, "rl:job", true);
+    renew_files(CLIENT);
+    ts_server_kill(all.at[2]);
+    ts_server_step(all.at[2], 3 * INT64_C(86400000));
+    ts_server_restart(all.at[2]);
+    int watch = watch_reads();
+    ts_server_kill(all.at[0]);
+    assert_true(is_read_within(watch, SOON));
+    shell(": >done");
+    expect_end(&holder, "holder", 0);
+}
+
 /* ---- Limits ---------------------------------------------------------------------------------- */
 
 /* The old files would work again once the dead server is back. */
@@ -342,4 +367,4 @@ TOOL_MAIN(1, "certificates", ts_test(new_ca_on_three_servers), ts_test(new_pair_
           ts_test(one_refusal_can_rule_out_a_larger_quorum), ts_test(a_refusing_minority_is_not_followed),
           ts_test(one_refusing_sentinel_is_not_followed), ts_test(a_hanging_file_does_not_hold_up_the_keeper),
           ts_test(the_hold_after_a_job_follows), ts_test(only_sentinels_need_the_new_pair),
-          ts_test(a_pair_that_stays_refused_ends_the_tool))
+          ts_test(a_pair_that_stays_refused_ends_the_tool), ts_test(an_expired_pair_is_replaced_in_an_outage))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* certificates.h - rereads the TLS files, but only while refused certificates alone rule out a quorum. The old files are useless by
- * then, so a truncated bundle or a pair that is not trusted yet costs nothing. All calls belong to the main thread. */
+/* certificates.h - rereads the TLS files, but only while refused certificates alone rule out a quorum, or while too few servers
+ * work and our own certificate has expired. The old files are useless by then, so a truncated bundle or a pair that is not trusted
+ * yet costs nothing. All calls belong to the main thread. */
 #ifndef TOOL_CERTIFICATES_H
 #define TOOL_CERTIFICATES_H
 
