@@ -11,7 +11,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ github.event_name == 'schedule' && 150 || 40 }}
+    timeout-minutes: ${{ github.event_name == 'schedule' && 150 || 90 }}
     container:
       image: debian:12
       options: --privileged --init # the tests make network and process namespaces
@@ -20,7 +20,7 @@ jobs:
         run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates curl bzip2 nodejs npm
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the compatibility gate builds the releases from the history
+          fetch-depth: 0 # CI compares with the last release, and builds all releases from the history
       - uses: mamba-org/setup-micromamba@v2
       - name: Test with the newest tools, beside other lock libraries, and with every mutation
         if: github.event_name == 'schedule'

@@ -213,7 +213,9 @@ def attempt(mutation, sources, sandbox, seed_cache):
 
 def git(*arguments):
     done = subprocess.run(["git", "-C", ROOT, *arguments], capture_output=True, text=True, errors="replace", check=False)
-    return done.stdout if done.returncode == 0 else ""
+    if done.returncode:
+        sys.exit(f"git {arguments[0]} failed: {done.stderr.strip()[:300]}")
+    return done.stdout
 
 
 def changed_functions(base):
