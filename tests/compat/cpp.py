@@ -25,11 +25,21 @@ int main(int, char **argv) { return JOB(argv[1]) || in_library(argv[1]); }
 """
 
 
+def tests_of(release):
+    """Each test's path, by its text and that of the headers beside it."""
+    paths = sorted(release.source.glob("tests/**/cpp/test_*.cpp"))
+    return {"".join(each.read_text() for each in [path, *sorted(path.parent.glob("*.hpp"))]): path for path in paths}
+
+
 def cpp_tests_pass(old, new):
-    """With the release's fixtures, and the new header and library."""
+    """With the release's fixtures, and the new header and library. Of identical tests, only the latest release's runs."""
     old.require("0.2", "C++ header")
-    tests, support = sorted(old.source.glob("tests/**/cpp/test_*.cpp")), old.source / "tests/support"
-    expect(tests, "the C++ tests of the release were not found")
+    own, names, support = tests_of(old), [*releases.COMMITS], old.source / "tests/support"
+    expect(own, "the C++ tests of the release were not found")
+    later = {text for name in names[names.index(old.name) + 1 :] for text in tests_of(releases.released(name))}
+    tests = [path for text, path in own.items() if text not in later]
+    if not tests:
+        raise NotApplicable("a later release has the same tests")
     flags = [f"-I{support}", *new.flags("redlatch", "hiredis", "cmocka"), "-pthread"]
     with tempfile.TemporaryDirectory() as directory:
         fixtures, program = Path(directory) / "fixtures.o", Path(directory) / "test"

@@ -2,6 +2,7 @@
 """What the checks of the compatibility gate stand on: installed versions, private servers, and processes."""
 
 import contextlib
+import functools
 import os
 import shlex
 import shutil
@@ -10,6 +11,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from pathlib import Path
 
@@ -37,6 +39,17 @@ def expect(condition, message):
 
 def expect_equal(actual, expected, what):
     expect(actual == expected, f"{what}: {actual!r} instead of {expected!r}")
+
+
+def once(function):
+    """The checks of all releases share a result for each list of arguments, also when they run at the same time."""
+    cached, working = functools.cache(function), threading.Lock()
+
+    def locked(*arguments):
+        with working:
+            return cached(*arguments)
+
+    return locked
 
 
 def run(*command, env=None, timeout=10 * PATIENCE_S):

@@ -1,26 +1,12 @@
 # SPDX-License-Identifier: MIT
 """The first promise, for the one file: a project that replaces its vendored copy keeps its flags and its functions."""
 
-import functools
 import re
 import sys
-import threading
 
-from harness import expect, output
+from harness import expect, once, output
 
 ADDITIONS = ("RL_WITH_TLS", "RL_WITH_EVENT")  # These are off by default, and the other flags are on.
-working = threading.RLock()
-
-
-def once(function):
-    """The checks of all releases share what is made of the new file, also when they run at the same time."""
-    cached = functools.cache(function)
-
-    def locked(*arguments):
-        with working:
-            return cached(*arguments)
-
-    return locked
 
 
 @once
