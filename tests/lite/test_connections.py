@@ -104,6 +104,19 @@ def closed_connection_and_dead_server():
 
 
 @case
+def short_writes_are_continued():
+    node = Server()
+    a = Client([node], fence=QUORUM)
+    a("send-limit 7")
+    fence = a("acquire job 60000 0").fence
+    assert node("GET", COUNTER) == str(fence)
+    a("extend 90000")
+    assert node("PTTL", KEY) > 60000
+    a("release")
+    assert not node("EXISTS", KEY)
+
+
+@case
 def no_sigpipe():
     node = Server()
     a = connected([node], node_timeout_ms=1000)

@@ -34,6 +34,15 @@ static struct {
     atomic_bool stop;
 } contenders;
 
+static _Atomic size_t send_limit = SIZE_MAX;
+
+/* Takes the place of libc's, for the library. A socket takes only a part when its buffer is nearly full. */
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved */
+__attribute__((visibility("default"))) ssize_t send(int fd, const void *bytes, size_t size, int flags)
+{
+    return sendto(fd, bytes, size < send_limit ? size : send_limit, flags, NULL, 0);
+}
+
 static long long now_us(void)
 {
     struct timespec now;
@@ -200,6 +209,8 @@ static int obey(char *words)
     } else if (strcmp(command, "shut") == 0) { /* the next write raises SIGPIPE */
         for (int fd = 3; fd < MAX_FD; fd++)
             shutdown(fd, SHUT_WR);
+    } else if (strcmp(command, "send-limit") == 0) {
+        send_limit = (size_t)next_number(&words);
     } else if (strcmp(command, "nagle") == 0) {
         status = count_delaying_sockets();
     } else if (strcmp(command, "keepalive") == 0) {
