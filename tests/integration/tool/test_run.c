@@ -96,10 +96,12 @@ static void ends_while_it_waits(void **state)
     int64_t end = ts_mono_ms() + SOON;
     while (!ts_exists(server, "{rl:waits}:queue") && !ts_is_past(end))
         ts_sleep_ms(2);
+    ts_check(ts_exists(server, "{rl:waits}:queue"), "it does not wait in the queue");
     kill(tool.child.pid, SIGTERM);
     ts_equal(end_of(&tool), -SIGTERM);
+    ts_check(!ts_exists(server, "{rl:waits}:queue"), "it has not left the queue");
     ts_del(server, "rl:waits");
-    ts_equal(run_tool("run", "-w", "10s", "waits", "true"), 0); /* it has left the queue */
+    ts_equal(run_tool("run", "-w", "10s", "waits", "true"), 0);
 }
 
 static void keeps_what_was_ignored(void **state)
