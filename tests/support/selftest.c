@@ -527,15 +527,62 @@ static void test_error_replies_fail(void **state)
     ts_check(strstr(text, "EXEC: OK\nERR value is not an integer") != NULL, "%s", text);
 }
 
+static int delete_key_soon(int out, void *port)
+{
+    (void)out;
+    ts_sleep_ms(200);
+    redisContext *context = redisConnect("127.0.0.1", (int)(intptr_t)port);
+    freeReplyObject(redisCommand(context, "DEL k"));
+    redisFree(context);
+    return 0;
+}
+
 static void test_a_key_is_awaited_on_every_server(void **state)
 {
     (void)state;
     ts_servers servers;
     ts_servers_start(&servers, 3, NULL);
     ts_server_kill(servers.at[0]);
-    ts_set_px(servers.at[2], "k", "v", 200);
+    ts_set_px(servers.at[2], "k", "v", 600000);
+    ts_child child = ts_child_start(delete_key_soon, (void *)(intptr_t)ts_server_port(servers.at[2]));
     ts_await_key(&servers, "k", false);
     ts_equal(ts_servers_holding(&servers, "k"), 0);
+    ts_equal(ts_child_wait(&child, 10000), 0);
+}
+
+/* On a busy machine a key can be gone before the wait begins, so these two repeat. */
+static void one_expires(void **state)
+{
+    (void)state;
+    ts_server *server = ts_server_start(NULL);
+    for (int i = 0; i < 20; i++) {
+        ts_set_px(server, "k", "v", 200);
+        assert_true(ts_wait_released(server, "k", 10000));
+    }
+}
+
+static void any_expires(void **state)
+{
+    (void)state;
+    ts_server *server = ts_server_start(NULL);
+    for (int i = 0; i < 20; i++) {
+        ts_set_px(server, "k", "v", 200);
+        assert_true(ts_wait_all_released(server, 10000));
+    }
+}
+
+static int run_expiry(int out, void *of_any)
+{
+    return run_one(out, of_any ? any_expires : one_expires, "expiry");
+}
+
+static void test_an_expiry_is_no_release(void **state)
+{
+    for (int of_any = 0; of_any < 2; of_any++) {
+        char text[8192] = "";
+        ts_equal(ts_fork(run_expiry, of_any ? state : NULL, text, sizeof text - 1, NULL), TS_LATE);
+        ts_check(strstr(text, "may have expired") != NULL, "%s", text);
+    }
 }
 
 static void test_void(void **state)
@@ -1444,6 +1491,7 @@ int main(void)
         ts_test(test_ports_of_scripts),
         ts_test(test_error_replies_fail),
         ts_test(test_a_key_is_awaited_on_every_server),
+        ts_test(test_an_expiry_is_no_release),
         ts_test(test_void),
         ts_test(test_resp),
         ts_test(test_sha1),

@@ -799,12 +799,63 @@ bool ts_wait_present(ts_server *server, const char *key, int64_t ms)
     return ts_eventually(ms, is_as_wanted, &(struct presence){server, key, true});
 }
 
+/* Says why a wait that began then has failed. */
+static bool report_expiry(const ts_server *server, const char *key, int64_t began, int64_t ms)
+{
+    int64_t waited = ts_mono_ms() - began;
+
+    fprintf(stderr, "%s: %s may have expired after %lld ms, instead of being released\n", server->url, key, (long long)waited);
+    if (waited < ms)
+        ts_note_late();
+    return false;
+}
+
+struct lease {
+    ts_server *server;
+    const char *key;
+    int64_t ends; /* the latest end that was seen, by ts_mono_ms; 0 = none */
+};
+
+static bool has_ended(void *arg)
+{
+    struct lease *lease = arg;
+    int64_t asked = ts_mono_ms(), left = ts_pttl(lease->server, lease->key);
+
+    if (left >= 0 && lease->ends < asked + left)
+        lease->ends = asked + left;
+    return left == -2;
+}
+
+bool ts_wait_released(ts_server *server, const char *key, int64_t ms)
+{
+    struct lease lease = {server, key, 0};
+    int64_t began = ts_mono_ms();
+
+    if (!ts_eventually(ms, has_ended, &lease))
+        return false;
+    return !lease.ends || ts_mono_ms() < lease.ends - 1 || report_expiry(server, key, began, ms); /* Both clocks round down. */
+}
+
+static bool is_empty(void *server)
+{
+    return ts_dbsize(server) == 0;
+}
+
+bool ts_wait_all_released(ts_server *server, int64_t ms)
+{
+    int64_t began = ts_mono_ms(), expired = ts_info_int(server, "expired_keys");
+
+    if (!ts_eventually(ms, is_empty, server))
+        return false;
+    return ts_info_int(server, "expired_keys") == expired || report_expiry(server, "a key", began, ms);
+}
+
 void ts_await_key(ts_servers *servers, const char *key, bool present)
 {
     for (int i = 0; i < servers->count; i++) {
         ts_server *server = servers->at[i];
-        ts_check(!ts_server_is_up(server) || ts_eventually(COMMAND_MS, is_as_wanted, &(struct presence){server, key, present}),
-                 "%s still %s %s", server->url, present ? "lacks" : "has", key);
+        ts_check(!ts_server_is_up(server) || (present ? ts_wait_present : ts_wait_released)(server, key, COMMAND_MS), "%s %s %s",
+                 server->url, present ? "still lacks" : "has not released", key);
     }
 }
 

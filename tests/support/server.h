@@ -82,7 +82,7 @@ void ts_servers_start(ts_servers *ret_servers, int count, const char *const *arg
 void ts_servers_start_with(ts_servers *ret_servers, int count, const ts_server_options *options);
 void ts_servers_stop(ts_servers *servers);
 int ts_servers_holding(ts_servers *servers, const char *key); /* on how many of the running, unpaused ones the key exists */
-/* Waits until each running, unpaused one has the key, or lacks it, or fails the test. A call of the library waits only for a quorum. */
+/* Waits until each running, unpaused one has the key, or has released it, or fails the test. A call of the library waits only for a quorum. */
 void ts_await_key(ts_servers *servers, const char *key, bool present);
 
 /* ---- Keys ------------------------------------------------------------------------------------------------------------------ */
@@ -97,6 +97,11 @@ void ts_flush(ts_server *server); /* FLUSHALL, after the requests that have alre
 int64_t ts_dbsize(ts_server *server);
 bool ts_wait_absent(ts_server *server, const char *key, int64_t ms);  /* polls; false if it is still there after ms */
 bool ts_wait_present(ts_server *server, const char *key, int64_t ms); /* polls; false if it did not appear within ms */
+
+/* A wait grows with ts_slowness and the load, and can outlast a lease. So these two wait for a release, of one key or of all, and are
+ * false too if a key may have expired meanwhile. If that was within ms, the release may only have been slow: the failure is TS_LATE. */
+bool ts_wait_released(ts_server *server, const char *key, int64_t ms);
+bool ts_wait_all_released(ts_server *server, int64_t ms);
 
 /* ---- Anything else --------------------------------------------------------------------------------------------------------- */
 

@@ -233,22 +233,38 @@ static inline int keys_on_servers(void)
     return keys;
 }
 
-static inline bool servers_empty(void *arg)
+static inline int64_t expired_keys(void)
 {
-    (void)arg;
-    return keys_on_servers() == 0;
+    int64_t keys = 0;
+    for (int i = 0; i < p.count; i++)
+        keys += ts_server_pid(p.at[i]) != 0 ? ts_info_int(p.at[i], "expired_keys") : 0;
+    return keys;
 }
 
-/* While the loop runs. */
+/* Like ts_wait_all_released, while the loop runs. */
 static inline void await_empty(struct loop *loop)
 {
+    int64_t began = ts_mono_ms(), expired = expired_keys();
+
     AWAIT(loop, keys_on_servers() == 0);
+    expired = expired_keys() - expired;
+    ts_in_time(!expired || ts_mono_ms() >= began + SOON, "%lld short leases have expired, and were not released",
+               (long long)expired);
+    ts_check(!expired, "%lld leases have expired, and were not released", (long long)expired);
+}
+
+static inline bool all_released_within(int64_t ms)
+{
+    for (int i = 0; i < p.count; i++)
+        if (ts_server_pid(p.at[i]) != 0 && !ts_wait_all_released(p.at[i], ms))
+            return false;
+    return true;
 }
 
 /* Without the loop: nothing is to be done any more. */
 static inline void check_empty(void)
 {
-    ts_check(ts_eventually(SOON, servers_empty, NULL), "%d keys are left", keys_on_servers());
+    ts_check(all_released_within(SOON), "not all was released: %d keys are left", keys_on_servers());
 }
 
 /* Opens the client's connections to all three. */

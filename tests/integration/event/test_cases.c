@@ -275,7 +275,7 @@ static void a_slow_resolver_stalls_nobody(void **state)
     ts_server_kill(P2); /* now P3 is needed */
     AWAIT(&loop, (call = acquire(&loop, "job", LONG, 0)).status == RL_OK);
     ts_equal(release(&loop, call.lock), RL_OK);
-    AWAIT(&loop, keys_on_servers() == 0);
+    await_empty(&loop);
     loop_end(&loop);
     /* A client that ends while a look-up runs does not wait for it. */
     stall_begin();
@@ -286,7 +286,7 @@ static void a_slow_resolver_stalls_nobody(void **state)
     loop_end(&loop);
     ts_took(ts_mono_ms() - start, 0, SOON / 2 + ts_held_up_ms());
     stall_end();
-    ts_check(ts_eventually(SOON, servers_empty, NULL), "keys are left");
+    check_empty();
     ts_check(ts_eventually(SOON, look_up_has_ended, NULL), "the look-up did not end"); /* the loop is gone */
 }
 

@@ -212,7 +212,7 @@ static void all_are_gone(void **state)
     ts_equal(ended, waiters);
     check_all(crowd.calls, 0, 1, RL_CANCELED);
     ts_equal(rl_release(crowd.lock), RL_OK);
-    ts_check(ts_eventually(12 * SOON, servers_empty, NULL), "%d places are left", places());
+    ts_check(all_released_within(12 * SOON), "%d places are left", places());
     crowd_end(&crowd);
 }
 

@@ -634,7 +634,7 @@ static void free_with_everything_outstanding(void **state)
         ts_equal(try_release(other, NULL), RL_E_CLOSED);
         loop_end(&loop);
         for (int i = 0; i < 3; i++) {
-            ts_check(ts_wait_absent(p.at[i], "rl:a", SOON), "a is still there");
+            ts_check(ts_wait_released(p.at[i], "rl:a", SOON), "a is still there");
             ts_flush(p.at[i]);
         }
     }

@@ -114,7 +114,7 @@ static void a_server_refuses_writes(void **state)
     ts_equal(ts_dbsize(P3), count);
     ts_command(P3, "CONFIG SET min-replicas-to-write 0");
     int64_t began = ts_mono_ms();
-    AWAIT(&loop, keys_on_servers() == 0);
+    await_empty(&loop);
     printf("all delivered %lld ms after the trouble\n", (long long)(ts_mono_ms() - began));
     loop_end(&loop);
     free(locks);

@@ -319,7 +319,7 @@ static inline void check_gone(const char *key)
 {
     for (int i = 0; i < p.count; i++)
         if (ts_server_pid(p.at[i]) != 0)
-            ts_check(ts_wait_absent(p.at[i], key, SOON), "%s still holds %s", ts_server_url(p.at[i]), key);
+            ts_check(ts_wait_released(p.at[i], key, SOON), "%s has not released %s", ts_server_url(p.at[i]), key);
 }
 
 /* ---- Time -------------------------------------------------------------------------------------------------------------------- */

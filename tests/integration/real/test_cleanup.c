@@ -6,12 +6,6 @@
 
 enum { BRIEF = 250 /* ms: a node timeout */, LASTING = 20 * LONG /* ms: a lease that outlasts any wait on a busy machine */ };
 
-static bool is_released(void *unused)
-{
-    (void)unused;
-    return !ts_exists(P1, KEY);
-}
-
 enum { EXCLUSIVE, SHARED, PERMIT, OWNED, SEVERAL, KINDS };
 
 /* Returns the result of a request for "doc", which is released again. */
@@ -38,7 +32,7 @@ static void a_failed_acquire_needs_no_further_call(void **state)
         const char *grant = i % KINDS == EXCLUSIVE || i % KINDS == OWNED ? "SET" : "EVALSHA";
 
         ts_equal(take_kind(client, i % KINDS, LONG), RL_OK); /* connects, and loads the scripts */
-        ts_check(ts_eventually(LONG / 2, is_released, NULL), "the first lock stays");
+        ts_check(ts_wait_released(P1, KEY, LONG / 2), "the first lock stays");
         ts_proxy_refuse(proxy, true);
         ts_proxy_fault(proxy, grant, 0, i < KINDS ? TS_RESET_UNANSWERED : TS_DELAY_REPLY, 2L * LONG);
         if (i >= KINDS)
@@ -46,7 +40,7 @@ static void a_failed_acquire_needs_no_further_call(void **state)
         ts_equal(take_kind(client, i % KINDS, 0), RL_E_NO_QUORUM);
         assert_true(ts_exists(P1, KEY));
         ts_proxy_refuse(proxy, false);
-        ts_check(ts_eventually(LONG / 2, is_released, NULL), "case %d: the key stays", i);
+        ts_check(ts_wait_released(P1, KEY, LONG / 2), "case %d: the key stays", i);
         rl_client_free(client);
         ts_proxy_stop(proxy);
     }
@@ -89,7 +83,8 @@ static void a_failed_acquire_that_blocks_nobody_starts_no_thread(void **state)
 
 static bool is_granted(void *unused)
 {
-    return !is_released(unused);
+    (void)unused;
+    return ts_exists(P1, KEY);
 }
 
 static void *cancel_once_granted(void *cancel)
@@ -118,7 +113,7 @@ static void a_canceled_acquire_needs_no_further_call(void **state)
 
     pthread_join(thread, NULL);
     ts_in_time(status == RL_CANCELED, "not canceled: %s", rl_strstatus(status));
-    ts_check(ts_eventually(LONG / 2, is_released, NULL), "the key stays");
+    ts_check(ts_wait_released(P1, KEY, LONG / 2), "the key stays");
     rl_cancel_free(request.cancel);
     rl_client_free(client);
     ts_proxy_stop(proxy);

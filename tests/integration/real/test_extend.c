@@ -408,7 +408,7 @@ static void held_on_two_one_forgets(void **state)
         assert_false(ts_exists(P2, key)); /* no top-up without a quorum */
         check_token(P1, rl_lock_token(lock));
         ts_equal(rl_release(lock), RL_LOST);
-        ts_check(ts_wait_absent(P1, key, SOON), "not released");
+        ts_check(ts_wait_released(P1, key, SOON), "not released");
         rl_client_free(client);
         make_fresh(P3);
     }
@@ -682,7 +682,7 @@ static void late_yes_to_a_lost_lock(void **state)
     ts_equal(rl_extend(l.lock, LONG, NULL), RL_LOST);
     ts_equal(rl_lock_remaining_ms(l.lock), 0);
     rl_release(l.lock);
-    ts_check(ts_wait_absent(P1, key, SOON), "not released");
+    ts_check(ts_wait_released(P1, key, SOON), "not released");
     late_end(&l);
 }
 
@@ -692,7 +692,7 @@ static void late_yes_to_a_released_lock(void **state)
     (void)state;
     struct late l = late_extension(LONG, 4 * brief());
     ts_equal(rl_release_with(l.lock, RL_NO_WAIT, NULL), RL_OK);
-    ts_check(ts_wait_absent(P1, key, SOON), "not released");
+    ts_check(ts_wait_released(P1, key, SOON), "not released");
     l.lock = NULL;
     ts_sleep_ms(l.began + 4 * brief() + 50 - ts_now_ms());
     rl_lock *again = NULL;

@@ -393,7 +393,7 @@ static void minority_end(struct patience *h)
            (long long)lease(), h->trouble.stops, (long long)h->least_ms);
     ts_equal(rl_release(h->lock), RL_OK);
     for (int i = 0; i < h->servers.count; i++)
-        ts_check(ts_wait_absent(h->servers.at[i], key, SOON), "left behind");
+        ts_check(ts_wait_released(h->servers.at[i], key, SOON), "left behind");
     rl_client_free(h->client);
     ts_servers_stop(&h->servers);
 }

@@ -34,7 +34,7 @@ static void an_imported_lock_is_owed_its_release(void **state)
         rl_lock *other = NULL;
         ts_equal(take(client, "other", LONG, SOON, NULL, &other), RL_OK);
         ts_equal(rl_release(other), RL_OK);
-        ts_check(ts_wait_absent(P1, "rl:imported", SOON), "%s: its key is still there", imported ? "imported" : "its own");
+        ts_check(ts_wait_released(P1, "rl:imported", SOON), "%s: its key is still there", imported ? "imported" : "its own");
         rl_client_free(client);
         rl_client_free(first);
         ts_proxy_stop(proxy);

@@ -126,7 +126,7 @@ static void a_key_is_left_at_the_queue(void **state)
     rl_client_free(party.client);
     ts_equal(served, TURNS);
     ts_check(ts_holds(p.at[home], "rl:job", foreign), "the other's key was touched");
-    ts_check(ts_wait_absent(p.at[home], "{rl:job}:queue", SOON), "a place is left");
+    ts_check(ts_wait_released(p.at[home], "{rl:job}:queue", SOON), "a place is left");
 }
 
 /* ---- Single waiters, with the default reserve_ms and check_ms ------------------------------------------------ */

@@ -134,7 +134,7 @@ static void some_nodes_have_lost_it(void **state)
             round < 2 ? (void)ts_del(p.at[i], "rl:some") : hold(p.at[i], "rl:some", 0);
         ts_equal(rl_release(lock), lost[round] == 1 ? RL_OK : RL_LOST);
         for (int i = lost[round]; i < 3; i++)
-            ts_check(ts_wait_absent(p.at[i], "rl:some", SOON), "it is still there");
+            ts_check(ts_wait_released(p.at[i], "rl:some", SOON), "it is still there");
         for (int i = 0; i < 3; i++)
             ts_flush(p.at[i]);
     }
@@ -194,7 +194,7 @@ static void a_stopped_node_is_not_waited_for(void **state)
     check_said(report, 1, RL_NODE_PENDING, NULL);
     ts_equal(rl_report_free_in_ms(report), 0);
     ts_server_resume(P2);
-    ts_check(ts_wait_absent(P2, "rl:r3", SOON), "P2 was not cleaned");
+    ts_check(ts_wait_released(P2, "rl:r3", SOON), "P2 was not cleaned");
     rl_client_free(client);
     rl_report_free(report);
 }
@@ -245,7 +245,7 @@ static void a_late_node_is_sent_its_release(void **state)
     check_said(report, 1, RL_NODE_LATE, NULL);
     rl_release(lock);
     ts_server_resume(P2);
-    ts_check(ts_wait_absent(P2, "rl:r3", SOON), "P2 was not cleaned");
+    ts_check(ts_wait_released(P2, "rl:r3", SOON), "P2 was not cleaned");
     rl_client_free(client);
     ts_equal(ts_dbsize(P2), 0);
     rl_report_free(report);
@@ -745,12 +745,6 @@ static rl_client *fail_to_release(ts_proxy *proxy, enum trouble trouble)
     return client;
 }
 
-static bool is_released(void *unused)
-{
-    (void)unused;
-    return !ts_exists(P1, "rl:k");
-}
-
 static void a_failed_release_needs_no_further_call(void **state)
 {
     (void)state;
@@ -761,7 +755,7 @@ static void a_failed_release_needs_no_further_call(void **state)
 
         assert_true(ts_exists(P1, "rl:k"));
         ts_proxy_clear(proxy);
-        ts_check(ts_eventually(LONG / 2, is_released, NULL), "trouble %d: the release was not sent again", trouble);
+        ts_check(ts_wait_released(P1, "rl:k", LONG / 2), "trouble %d: the release was not sent again", trouble);
         ts_took(ts_mono_ms() - began, 0, 1000 + 3 * BRIEF + ts_held_up_ms());
         rl_client_free(client);
         ts_proxy_stop(proxy);
@@ -791,7 +785,7 @@ static bool is_released_by_a_call(void *client)
 
     if (rl_acquire(client, "other", BRIEF, 0, &lock) == RL_OK)
         rl_lock_free(lock);
-    return is_released(NULL);
+    return !ts_exists(P1, "rl:k");
 }
 
 static void without_a_thread_later_calls_deliver_a_release(void **state)
@@ -810,6 +804,7 @@ static void without_a_thread_later_calls_deliver_a_release(void **state)
     ts_equal(pthread_setattr_default_np(&usual), 0);
     ts_check(ts_thread_count() <= threads, "a thread has started");
     assert_true(ts_exists(P1, "rl:k"));
+    ts_equal(ts_command_int(P1, "PERSIST rl:k"), 1); /* The wait could outlast the lease. */
     ts_proxy_clear(proxy);
     ts_check(ts_eventually(LONG / 2, is_released_by_a_call, client), "the release was not sent again");
     rl_client_free(client);
@@ -851,7 +846,7 @@ static void a_child_leaves_a_pending_release_to_its_parent(void **state)
     (void)state;
     ts_equal(ts_fork(use_inherited_client, client, NULL, 0, NULL), 0);
     ts_proxy_clear(proxy);
-    ts_check(ts_eventually(LONG / 2, is_released, NULL), "the release was not sent again");
+    ts_check(ts_wait_released(P1, "rl:k", LONG / 2), "the release was not sent again");
     rl_client_free(client);
     ts_proxy_stop(proxy);
 }
@@ -869,7 +864,7 @@ static void a_denied_release_is_repeated(void **state)
     ts_ok(P1, "ACL SETUSER app resetkeys");
     ts_equal(rl_release(lock), RL_E_AUTH);
     ts_ok(P1, "ACL SETUSER app allkeys");
-    ts_check(ts_eventually(LONG / 2, is_released, NULL), "the release was not sent again");
+    ts_check(ts_wait_released(P1, "rl:k", LONG / 2), "the release was not sent again");
     rl_client_free(client);
     ts_ok(P1, "ACL DELUSER app");
 }

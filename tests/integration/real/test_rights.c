@@ -51,11 +51,6 @@ static rl_client *without(const char *right)
     return client_with(url, &options);
 }
 
-static bool is_empty(void *server)
-{
-    return ts_dbsize(server) == 0;
-}
-
 /* What the check says of waiting; and locks are taken and given back all the same. */
 static void expect(const char *right, const char *text)
 {
@@ -73,8 +68,7 @@ static void expect(const char *right, const char *text)
     ts_equal(rl_release(lock), RL_OK);
     rl_report_free(report);
     rl_client_free(client);
-    ts_check(ts_eventually(SOON, is_empty, P1), "without %s: a key stays",
-             right ? right : "nothing"); /* at once, but without ZREM */
+    ts_check(ts_wait_all_released(P1, SOON), "without %s: a key stays", right ? right : "nothing"); /* at once, but without ZREM */
 }
 
 /* Without a right that only the queue needs, locks work, and the check says why waiters poll (D28, S4.9). */

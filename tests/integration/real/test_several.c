@@ -64,7 +64,7 @@ static void all_are_taken_and_released(void **state)
         ts_between(keep, nodes / 2 + 1, nodes);
         ts_equal(rl_release(lock), RL_OK);
         for (int i = 0; i < nodes; i++)
-            assert_true(ts_wait_absent(p.at[i], "rl:a", SOON) && ts_dbsize(p.at[i]) == 0);
+            assert_true(ts_wait_released(p.at[i], "rl:a", SOON) && ts_dbsize(p.at[i]) == 0);
         rl_client_free(client);
     }
 }
@@ -83,7 +83,7 @@ static void one_that_is_held_keeps_all_out(void **state)
 
         ts_equal(try_all(other, cd, 2, report), RL_BUSY);
         for (int i = 0; i < nodes; i++)
-            assert_true(ts_wait_absent(p.at[i], "rl:d", SOON)); /* one that had no part in the vote may have granted them */
+            assert_true(ts_wait_released(p.at[i], "rl:d", SOON)); /* one that had no part in the vote may have granted them */
         for (size_t i = 0; result.outcome != RL_NODE_HELD_BY_OTHER; i++)
             ts_equal(rl_report_node(report, i, &result), RL_OK);
         assert_string_equal(result.text, "c");

@@ -154,7 +154,7 @@ static void a_user_without_time_or_eval_still_locks(void **state)
     ts_proxy_answer(proxy, TS_SYNC, 1, "-BUSY Redis is busy running a script\r\n");
     ts_equal(refused(client, "b", LONG, 0, report), RL_E_NO_QUORUM);
     check_said(report, 0, RL_NODE_ERROR, "BUSY");
-    ts_check(ts_wait_absent(server, "rl:b", SOON), "the grant that did not count was left behind");
+    ts_check(ts_wait_released(server, "rl:b", SOON), "the grant that did not count was left behind");
 
     (void)ts_ok(server, "ACL SETUSER default -eval");
     ts_equal(rl_release(taken(client, "c", LONG)), RL_OK);

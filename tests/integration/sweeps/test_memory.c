@@ -186,8 +186,8 @@ static bool run_once(const struct run *run)
     heap.counting = false;
     ts_check(heap.blocks == 0, "%s N = %d, allocation %d%s: %d blocks leaked", run->event ? "event" : "blocking", run->nodes,
              run->fail_at, run->fail_on ? " and on" : "", (int)heap.blocks);
-    ts_check(ts_eventually(SOON, servers_empty, NULL), "%s N = %d, allocation %d%s: %d keys are left",
-             run->event ? "event" : "blocking", run->nodes, run->fail_at, run->fail_on ? " and on" : "", keys_on_servers());
+    ts_check(all_released_within(SOON), "%s N = %d, allocation %d%s: %d keys are left", run->event ? "event" : "blocking",
+             run->nodes, run->fail_at, run->fail_on ? " and on" : "", keys_on_servers());
     return failed;
 }
 

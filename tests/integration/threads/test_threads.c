@@ -245,10 +245,7 @@ static void *cycle(void *arg)
 
 static void check_empty(ts_server *server)
 {
-    int64_t end = ts_mono_ms() + SOON;
-    while (ts_dbsize(server) > 0 && !ts_is_past(end))
-        ts_sleep_ms(1);
-    ts_check(ts_dbsize(server) == 0, "%s: left behind: %s", ts_server_url(server), ts_command(server, "KEYS *"));
+    ts_check(ts_wait_all_released(server, SOON), "%s: left behind: %s", ts_server_url(server), ts_command(server, "KEYS *"));
 }
 
 /* Different names do not wait for each other, and all threads share one connection to each node. */

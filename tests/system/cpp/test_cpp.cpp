@@ -402,7 +402,7 @@ static void an_election_runs_the_work(void **)
     } catch (const std::runtime_error &) {
         caught = true;
     }
-    ts_check(caught && ts_wait_absent(server, "rl:run", 5000), "the exception or the lock has stayed");
+    ts_check(caught && ts_wait_released(server, "rl:run", 5000), "the exception or the lock has stayed");
 #endif
 }
 
