@@ -133,7 +133,7 @@ void say_counts(rl_client *client)
         die("out of memory");
     if (rl_client_stats(client, stats) || rl_stats_get(stats, &v))
         die("no counters");
-    printf("The client has counted %" PRIu64 " locks (on average had after %.1f us, held for %.1f us), and %" PRIu64 " losses.\n",
+    printf("Client statistics: %" PRIu64 " locks, mean acquire %.1f us, mean hold %.1f us, %" PRIu64 " expired.\n",
            v.acquires[RL_RESULT_OK], (double)v.acquired.sum_ns / 1e3 / (double)v.acquires[RL_RESULT_OK],
            (double)v.hold.sum_ns / 1e3 / (double)v.acquires[RL_RESULT_OK], v.lost[RL_LOST_EXPIRED]);
     rl_stats_free(stats);

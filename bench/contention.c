@@ -291,6 +291,7 @@ static double hog(struct bench *bench, struct nodes *nodes)
     struct outcome outcome = contention_case(bench, nodes, &(struct scene){.count = 2, .clients = 2, .hold_ms = HOLD_MS});
     report_goal(&bench->report, "P8", AT_LEAST, 0.98, 0.8, outcome.least,
                 "N=%d: turns beside one that takes again at once, of half", nodes->count);
+    report_caption(&bench->report, "N=%d, two greedy clients: fewest turns / fair share", nodes->count);
     return outcome.hand_offs;
 }
 
@@ -307,10 +308,16 @@ static void hand_offs(struct bench *bench, struct nodes *nodes)
         struct outcome outcome = contention_case(bench, nodes, &scene);
         report_goal(&bench->report, "P8", AT_MOST, alone ? 3.05 : 11.2, alone ? 3.3 : NO_GATE, outcome.commands,
                     "N=%d, %d waiters, %d clients: commands a hand-off", nodes->count, scene.count, scene.clients);
+        report_caption(&bench->report, "N=%d, %d waiters, %d clients: commands per hand-off", nodes->count, scene.count,
+                       scene.clients);
         report_goal(&bench->report, "P8", AT_MOST, 2, alone ? 2.2 : NO_GATE, outcome.messages,
                     "N=%d, %d waiters, %d clients: messages a hand-off", nodes->count, scene.count, scene.clients);
+        report_caption(&bench->report, "N=%d, %d waiters, %d clients: messages per hand-off", nodes->count, scene.count,
+                       scene.clients);
         report_goal(&bench->report, "P8", AT_MOST, 1, 1, outcome.connections,
                     "N=%d, %d waiters, %d clients: connections to a server", nodes->count, scene.count, scene.clients);
+        report_caption(&bench->report, "N=%d, %d waiters, %d clients: connections per server", nodes->count, scene.count,
+                       scene.clients);
     }
 }
 
@@ -320,6 +327,7 @@ static void fenced_hand_offs(struct bench *bench, struct nodes *nodes)
         contention_case(bench, nodes, &(struct scene){.count = 16, .clients = 16, .in_turn = true, .fenced = true});
     report_goal(&bench->report, "P8", AT_MOST, nodes->count == 1 ? 3.05 : 11.2, nodes->count == 1 ? 3.3 : NO_GATE, outcome.commands,
                 "N=%d, 16 waiters, fenced: commands a hand-off", nodes->count);
+    report_caption(&bench->report, "N=%d, 16 waiters, fenced: commands per hand-off", nodes->count);
 }
 
 /* Any two of three names overlap, so one thread holds at a time. A poller that has just released usually gets its locks again: that is quick, and
@@ -359,6 +367,7 @@ static void given_away(struct bench *bench, struct nodes *nodes)
             contention_case(bench, nodes, &(struct scene){.count = count, .clients = count, .in_turn = true, .reserve_ms = 20000});
         report_goal(&bench->report, "P8", AT_MOST, 2.05, 2.3, outcome.commands,
                     "N=1, %d waiters, ttl within the reservation: commands a hand-off", count);
+        report_caption(&bench->report, "N=1, %d waiters, ttl within the reservation: commands per hand-off", count);
     }
 }
 
@@ -394,6 +403,8 @@ static void round_trips(struct bench *bench, struct nodes *nodes)
         double measured = contention_case(bench, nodes, &scene).gap_us / hop_us;
         report_goal(&bench->report, "P8", AT_MOST, trips, NO_GATE, (double)(long)(measured * 10 + 0.5) / 10,
                     "N=1, 5 ms away: round trips a hand-off%s", trips == 1 ? ", ttl within the reservation" : "");
+        report_caption(&bench->report, "N=1, 5 ms away: round trips per hand-off%s",
+                       trips == 1 ? ", ttl within the reservation" : "");
     }
     relay_stop(&relay);
 }

@@ -103,7 +103,7 @@ static void start(struct team *team, int number)
     fflush(NULL);
     team->pids[number] = fork();
     if (team->pids[number] < 0)
-        die("fork fails");
+        die("fork failed");
     if (!team->pids[number])
         candidate(team, number);
 }
@@ -144,7 +144,7 @@ static void listen_to(struct team *team, int64_t length, struct samples *gaps)
         if (left <= 0 && length)
             return;
         if (left <= 0)
-            die("an office has no leader");
+            die("an election has no leader");
         if (poll(&ready, 1, (int)(left / MS) + 1) > 0 && read(team->words[0], &word, sizeof word) == sizeof word)
             hear(team, &word, gaps);
     }

@@ -111,6 +111,7 @@ static void count_scripts(struct bench *bench, struct nodes *nodes)
     rl_client_free(fenced.client);
     report_figure(&bench->report, "fence", "N=5, the servers agree", "scripts to take a lock, a server", calls, "");
     report_goal(&bench->report, "P3", AT_MOST, 1, 1.01, calls, "quorum fence on five: scripts a server to take a lock");
+    report_caption(&bench->report, "5 servers, fencing: scripts per acquire and server");
 }
 
 static void five_servers(struct bench *bench)

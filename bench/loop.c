@@ -275,6 +275,7 @@ void count_calls_of_descriptor(struct report *report, struct nodes *nodes)
     double more = (descriptor.calls - libevent.calls) / 2;
     report_goal(report, "P6", AT_MOST, 1, 1, (double)(long)(more * 100 + 0.5) / 100, /* a timer may expire during a run */
                 "descriptor: more system calls a wake-up than on libevent");
+    report_caption(report, "rl_async_fd: extra system calls per wake-up, compared with libevent");
 }
 
 /* With one round, each cycle is started from outside a callback, which costs the descriptor a wake-up of its own. */

@@ -17,13 +17,13 @@ struct scenario {
 };
 static const struct scenario scenarios[] = {
     {"cycle", scenario_cycle, "an uncontended lock, taken and released by a blocking client; also over a network, and with lite"},
-    {"counts", scenario_counts, "its commands, system calls, allocations and instructions, which need no quiet machine"},
-    {"threads", scenario_threads, "1 to 64 threads on one client, against a connection a thread"},
+    {"counts", scenario_counts, "commands, system calls, allocations and instructions per cycle (unaffected by load)"},
+    {"threads", scenario_threads, "1 to 64 threads on one client, against one connection per thread"},
 #ifdef BENCH_EVENT
     {"loop", scenario_loop, "1 to 4,096 cycles outstanding on one libevent loop"},
 #endif
     {"stopped", scenario_stopped, "one of the servers stopped, or late; also under contention"},
-    {"slow", scenario_slow, "what succeeds when replies take 300 to 1,200 ms, against a lock by hand"},
+    {"slow", scenario_slow, "what succeeds when replies take 300 to 1,200 ms, against a hand-written lock"},
     {"contention", scenario_contention, "2 to 256 threads that want one lock"},
     {"trust", scenario_trust, "what it costs to notice that a server has forgotten locks"},
     {"fence", scenario_fence, "locks with a fencing token"},
@@ -32,13 +32,13 @@ static const struct scenario scenarios[] = {
     {"topology", scenario_topology, "Sentinel and Cluster: a cycle, a failover, moving slots, the load on each shard"},
     {"sizing", scenario_sizing, "connections, commands and bytes of one client, by topology"},
 #ifdef BENCH_TLS
-    {"tls", scenario_tls, "TLS against none; on a server of its own"},
+    {"tls", scenario_tls, "TLS against plain TCP, on a private server"},
 #endif
 #ifdef BENCH_EVENT
     {"memory", scenario_memory, "heap of a held lock"},
     {"renew", scenario_renew, "many held locks that are renewed on one loop, in batches and one by one"},
     {"overload", scenario_overload, "bursts and steady overload, also on servers that are slowed tenfold"},
-    {"growth", scenario_growth, "an operation among 1,000 to 100,000 others that are held, owed, or wait"},
+    {"growth", scenario_growth, "the cost of one operation beside 1,000 to 100,000 held locks, pending releases or waiters"},
 #endif
 };
 enum { SCENARIOS = sizeof scenarios / sizeof scenarios[0] };
@@ -48,19 +48,19 @@ static _Noreturn void usage(const char *program, int status)
     FILE *to = status ? stderr : stdout;
     fprintf(to,
             "usage: %s [OPTION]... [SCENARIO]...\n"
-            "  Measures redlatch against the same commands sent by hand, and ends with a summary.\n"
+            "  Measures redlatch against a hand-written hiredis lock, and ends with a summary.\n"
             "  Exit status 1 if a gate is missed or a scenario fails. Timed ratios are only reported.\n\n"
-            "  --quick            few cases and short: finds faults, not per cents\n"
+            "  --quick            fewer, shorter cases; the figures are rough\n"
             "  --headline         only the main figures, with fewer slices: about two minutes\n"
-            "  --nodes=N,N...     only the cases with so many servers (--quick: 1,5)\n"
+            "  --nodes=N,N...     only the cases with these server counts (--quick: 1,5)\n"
             "  --urls=URL,URL...  these servers (redis://host:port, unix:///path) where a scenario only takes locks\n"
             "  --repetitions=7    how often each ratio is taken (1 .. %d; --quick: 3)\n"
-            "  --slices=25        of %d ms, of each variant in a repetition (--quick: 3)\n"
+            "  --slices=25        slices of %d ms per variant and repetition (--quick: 3)\n"
             "  --core=N           where client and servers run for timed figures; default: the last allowed core\n"
-            "  --locks=100000     of the scenario renew (--quick: 20,000)\n"
-            "  --seconds=10       ... and how long to look at them\n"
-            "  --tries=1          all over again where a gate is missed, so often: for busy machines\n"
-            "  --json=FILE        writes everything there too\n\n"
+            "  --locks=100000     locks held in the renew scenario (--quick: 20,000)\n"
+            "  --seconds=10       duration of that scenario\n"
+            "  --tries=1          run up to this many times if a gate is missed\n"
+            "  --json=FILE        also write the results to FILE\n\n"
             "scenarios (default: all)\n",
             program, MAX_REPETITIONS, SLICE_MS);
     for (int i = 0; i < SCENARIOS; i++)
@@ -73,7 +73,7 @@ static long number(const char *text, long least, long most)
     char *end;
     long value = strtol(text, &end, 10);
     if (end == text || *end || value < least || value > most)
-        die("%s: to be a number from %ld to %ld", text, least, most);
+        die("%s: must be a number from %ld to %ld", text, least, most);
     return value;
 }
 
@@ -170,11 +170,12 @@ bool wanted(const struct bench *bench, int count)
 
 bool bench_open(struct bench *bench, const char *scenario, struct nodes *nodes, int count, enum transport transport)
 {
-    char reason[80];
+    char reason[120];
     if (nodes_open(nodes, count, transport, bench->urls))
         return true;
-    snprintf(reason, sizeof reason, "--urls has less than %d servers %s", count,
-             transport == OVER_UNIX ? "on unix sockets" : "over TCP");
+    snprintf(reason, sizeof reason,
+             "the cases with %d server%s over %s, because too few of the servers in use are reached that way", count,
+             count == 1 ? "" : "s", transport == OVER_UNIX ? "unix sockets" : "TCP");
     report_skip(&bench->report, scenario, reason);
     return false;
 }
@@ -185,7 +186,7 @@ static const struct scenario *scenario_named(const char *name)
         if (!strcmp(scenarios[i].name, name))
             return &scenarios[i];
     }
-    die("no scenario is called %s", name);
+    die("unknown scenario: %s", name);
 }
 
 struct job {
@@ -197,7 +198,7 @@ static void run_job(void *arg)
 {
     const struct job *job = arg;
     int core = pin_to_core(job->bench->core);
-    printf("\n==== %s: %s (core %d unless said otherwise)\n", job->scenario->name, job->scenario->what, core);
+    printf("\n==== %s: %s (on core %d unless noted)\n", job->scenario->name, job->scenario->what, core);
     fflush(stdout);
     job->scenario->run(job->bench);
 }
@@ -235,9 +236,11 @@ int main(int argc, char **argv)
     for (int i = optind; i < argc; i++)
         scenario_named(argv[i]);
     ts_need_server(); /* some cases stop their servers, or need many */
+    report_key();
     bool kept = false;
     for (int i = 0; i < bench->tries && !kept; i++) {
-        puts(i ? "\nA gate was missed: once more." : "");
+        if (i)
+            puts("\nA gate was missed; retrying.");
         report_begin(&bench->report);
         run(bench, argc - optind, argv + optind);
         kept = report_end(&bench->report, json, &bench->effort);

@@ -30,7 +30,7 @@ static struct address address_of(char *url)
     struct address address = {0};
     char *port;
     if (strchr(url, '@'))
-        die("%s: servers with passwords are not for the bench", url);
+        die("%s: passwords are not supported", url);
     if (!strncmp(url, "unix://", 7)) {
         address.path = url + 7;
         return address;
@@ -38,7 +38,7 @@ static struct address address_of(char *url)
     address.host = url + 8;
     port = strncmp(url, "redis://", 8) ? NULL : strchr(address.host, ':');
     if (!port || (address.port = atoi(port + 1)) <= 0)
-        die("%s: to be redis://host:port or unix:///path", url);
+        die("%s: expected redis://host:port or unix:///path", url);
     *port = '\0';
     return address;
 }
@@ -103,7 +103,7 @@ void nodes_flush(struct nodes *nodes)
 {
     for (int i = 0; i < nodes->count; i++) {
         if (!nodes->own[i])
-            die("a server of --urls is not ours to flush");
+            die("refusing to flush a server given with --urls");
         freeReplyObject(redisCommand(nodes->control[i], "FLUSHALL"));
     }
 }

@@ -176,6 +176,7 @@ static double serve(struct target *t, rl_request request, long count, long outst
     if (run.served < count) {
         report_goal(&t->bench->report, "P31", AT_MOST, 0, 0, (double)(count - run.served),
                     "%s: of %ld requests, %ld at a time, not served", t->label, count, outstanding);
+        report_caption(&t->bench->report, "%s: unserved requests (of %ld, %ld at a time)", t->label, count, outstanding);
     }
     clean_up(&run);
     return run.served < count ? 0 : seconds;
@@ -214,6 +215,7 @@ static void start_together(struct target *t, int count)
     snprintf(name, sizeof name, "%d new clients, until all are served", count);
     report_figure(&t->bench->report, "overload", t->label, name, (double)(now_ns() - began) / 1e9, "s");
     report_goal(&t->bench->report, "P31", AT_MOST, 0, 0, (double)run.failed, "%s: of %d new clients, not served", t->label, count);
+    report_caption(&t->bench->report, "%s: unserved new clients (of %d)", t->label, count);
     clean_up(&run);
     for (int i = 0; i < count; i++) {
         rl_async_free(clients[i]);
@@ -326,6 +328,7 @@ static void try_at_once(struct target *t, const char *what, rl_request request, 
     await_results(&run);
     report_goal(&t->bench->report, "P31", AT_MOST, 0, 0, (double)run.failed, "%s: of %ld %s at once, not granted", t->label, count,
                 what);
+    report_caption(&t->bench->report, "%s: not granted (of %ld %s at once)", t->label, count, what);
     while (run.released < run.served) {
         event_base_loop(t->base, EVLOOP_ONCE);
     }

@@ -196,7 +196,7 @@ raw_blocking *raw_blocking_new_fenced(const struct address *address)
     load_script(address, grant->text, sha);
     load_script(address, rli_scripts[RLI_SCRIPT_RELEASE].text, raw->sha); /* release_command points to it */
     if (strcmp(sha, grant->sha1))
-        die("raw client: another script than the library's");
+        die("raw client: its script differs from the library's");
     raw->acquire = fenced_command(grant);
     raw->granted = is_fence;
     return raw;
@@ -341,7 +341,7 @@ static int take_replies(struct raw_node *node, bool (*expected)(const redisReply
         if (node->stale) {
             node->stale--;
             if (!is_ok(reply) && !is_one(reply) && !is_time(reply) && !is_canary(reply))
-                die("raw client: a former command failed: %s", reply->str ? reply->str : "(no text)");
+                die("raw client: an earlier command failed: %s", reply->str ? reply->str : "(no text)");
         } else if (expected(reply)) {
             grants++;
         }

@@ -21,6 +21,39 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+void report_key(void)
+{
+    puts("\nA cycle is one acquire and release. Ours is the full edition, and so is a figure that does not say lite.\n"
+         "Raw is a hand-written hiredis client. Bare options turn off the queue and restart detection.\n"
+         "No wait does not wait for the release's reply.");
+    fflush(stdout);
+}
+
+/* The names in the JSON must not change, so these figures and variants are printed under other ones. */
+static const char *printed_name(const char *name)
+{
+    static const char *const names[][2] = {
+        {"counters, of a cycle", "statistics, share of a cycle"},
+        {"scripts to take a lock, a server", "scripts per acquire and server"},
+        {"commands a hand-off", "commands per hand-off"},
+        {"messages a hand-off", "messages per hand-off"},
+        {"turns of the unluckiest, by the average", "fewest turns / mean turns"},
+        {"limit: raw ring, by polling", "limit: raw ring / polling"},
+        {"limit: one name, by polling", "limit: one name / polling"},
+        {"locks/s, by one name", "throughput / one name"},
+        {"locks/s, by the raw ring", "throughput / raw ring"},
+        {"script calls a second and server", "script calls/s per server"},
+        {"processor time by that in batches", "CPU time / batched"},
+        {"raw, a connection a thread", "raw, connection per thread"},
+        {"ours, a client a thread", "ours, client per thread"},
+    };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (!strcmp(names[i][0], name))
+            return names[i][1];
+    }
+    return name;
+}
+
 void report_begin(struct report *report)
 {
     *report = (struct report){0};
@@ -67,11 +100,11 @@ static void report_variant(struct report *report, struct variant *variant)
     struct samples *latencies = variant_latencies(variant);
     double rate = (double)variant->cycles * 1e9 / (double)variant->wall_ns;
     double cpu = (double)variant->cpu_ns / (double)variant->cycles / 1000;
-    printf("  %-28s %9.0f ", variant->name, rate);
+    printf("  %-28s %9.0f ", printed_name(variant->name), rate);
     print_latencies(latencies);
     printf(" %8.2f", cpu);
     if (variant->calls > 0)
-        printf(" %7.2f", variant->calls);
+        printf(" %8.2f", variant->calls);
     putchar('\n');
     fprintf(report->json, "{\"name\": \"%s\", \"cycles_per_s\": %.1f, ", variant->name, rate);
     json_latencies(report, latencies);
@@ -82,8 +115,8 @@ static void report_variant(struct report *report, struct variant *variant)
 
 void report_comparison(struct report *report, struct comparison *comparison)
 {
-    printf("\n%-30s %9s %9s %9s %9s %9s %8s %7s\n", comparison->label, "cycles/s", "p50 us", "p90", "p99", "p99.9", "cpu us",
-           "calls");
+    printf("\n%-30s %9s %9s %9s %9s %9s %8s %8s\n", comparison->label, "cycles/s", "p50 us", "p90", "p99", "p99.9", "cpu us",
+           "syscalls");
     begin_result(report, "comparison", comparison->scenario, comparison->label);
     fprintf(report->json, ", \"repetitions\": %ld, \"variants\": [", comparison->repetitions);
     for (int i = 0; i < comparison->count; i++) {
@@ -122,7 +155,7 @@ void report_rate_ratio(struct report *report, const struct comparison *compariso
 
 static void print_figure(const char *label, const char *name, double value, const char *suffix)
 {
-    printf("  %-28s %-28s %12.2f %s\n", label, name, value, suffix);
+    printf("  %-28s %-28s %12.2f %s\n", label, printed_name(name), value, suffix);
     fflush(stdout);
 }
 
@@ -256,10 +289,7 @@ static const char *caption_of(const struct goal *goal)
 
 static void print_measurements(const struct report *report)
 {
-    const char *heading =
-        "\n==== measurements\n"
-        "A cycle is one acquire and release, by the full edition unless it says lite. Raw is a hand-written hiredis client.\n"
-        "Bare options turn off the queue and restart detection.\n\n";
+    const char *heading = "\n==== measurements\n";
     for (int i = 0; i < report->goal_count; i++) {
         const struct goal *goal = &report->goals[i];
         if (goal->gate != NO_GATE)

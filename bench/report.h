@@ -32,6 +32,9 @@ struct report {
     int goal_count;
 };
 
+/* Explains the words that the tables use. */
+void report_key(void);
+
 void report_begin(struct report *report);
 /* Writes the JSON file, if `path` is not NULL, and prints the summary. false: a gate is missed, or a scenario has failed. */
 bool report_end(struct report *report, const char *path, const struct effort *effort);

@@ -4,9 +4,9 @@
 #
 # usage: bench/run.sh [OPTION]... [SCENARIO]...
 #   --quick, --headline   few short cases, or only the main figures: about two minutes
-#   --nodes=N,N...        only the cases with so many servers
+#   --nodes=N,N...        only the cases with these server counts
 #   --urls=URL,URL...     these servers, where a scenario only takes locks; they are saturated, but never erased or stopped
-#   --json=FILE           writes the results there too
+#   --json=FILE           also write the results to FILE
 # After a build, `build/bench/bench/redlatch-bench --help` lists the scenarios and all options.
 # To measure your own servers, use `redlatch bench` instead.
 #
@@ -43,7 +43,7 @@ containers() {
 
 options=()
 if urls=$(containers); then
-    echo "servers: the containers of bench/compose.yaml"
+    echo "servers: the containers of bench/compose.yaml; they have no unix sockets, so those cases are left out"
     options+=("--urls=$urls" "--core=${CORE:-0}")
 else
     echo "servers: $("${RL_TEST_SERVER:-redis-server}" --version | cut -d' ' -f1-3), private"
