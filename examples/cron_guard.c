@@ -33,7 +33,7 @@ static int run(char **command, const rl_lock *lock, const sigset_t *child_ends)
         if (left > 0) {
             sigtimedwait(child_ends, NULL, &(struct timespec){.tv_sec = left / 1000, .tv_nsec = left % 1000 * 1000000});
         } else if (kill(pid, SIGKILL) == 0) {
-            fprintf(stderr, "%s: killed, its time is over\n", command[0]);
+            fprintf(stderr, "%s: timed out, killed\n", command[0]);
             waitpid(pid, &status, 0);
             break;
         }

@@ -139,7 +139,7 @@ static int start(struct service *service, const char *port, const char *urls)
     evhttp_set_gencb(service->http, on_request, service);
     evhttp_set_cb(service->http, "/metrics", on_metrics, service);
     if (evhttp_bind_socket(service->http, "127.0.0.1", (uint16_t)atoi(port))) {
-        fprintf(stderr, "port %s cannot be had\n", port);
+        fprintf(stderr, "cannot listen on port %s\n", port);
         return -1;
     }
     int rc = rl_async_new(service->base, -1, urls, NULL, &service->async, NULL);

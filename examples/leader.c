@@ -42,7 +42,7 @@ static int lead(rl_election *election, int64_t term, void *user_data)
     int count = 0;
 
     (void)user_data;
-    printf("leads, term %lld\n", (long long)term);
+    printf("leading, term %lld\n", (long long)term);
     for (; count < 2; count++) {
         workers[count] = (struct worker){.election = election, .term = term};
         if (pthread_create(&workers[count].thread, NULL, work, &workers[count])) {
@@ -52,7 +52,7 @@ static int lead(rl_election *election, int64_t term, void *user_data)
     }
     while (count > 0)
         pthread_join(workers[--count].thread, NULL);
-    printf("has stopped\n");
+    printf("stopped\n");
     return 0; /* stand again */
 }
 

@@ -62,7 +62,7 @@ if [ "$kind" = sentinel ] || [ "$kind" = cluster ]; then
     for i in "${!server_pids[@]}"; do
         [ "${server_pids[i]}" != "$primary_pid" ] || unset 'server_pids[i]'
     done
-    printf '\nThat was all. The code is examples/failover.c.\n'
+    printf '\nDone. The source is examples/failover.c.\n'
     exit
 fi
 
@@ -75,12 +75,12 @@ printf '\n==== One server: %s\n' "${SERVER_URLS[0]}"
 five=("${SERVER_URLS[@]:1}")
 urls=$(IFS=, && echo "${five[*]}")
 printf '\n==== A majority of five independent servers (Redlock)\n\n'
-printf '6. All five are up.\n'
+printf '6. All five are up. The call returns as soon as three agree.\n'
 "$quickstart" majority "$urls"
 
-printf '\n7. One of the five is killed. The other four are a majority, so nobody notices.\n'
+printf '\n7. One of the five is killed. The other four are a majority, so locking still works.\n'
 { kill -9 "${server_pids[5]}" && wait "${server_pids[5]}"; } 2>/dev/null || true
 unset 'server_pids[5]'
 "$quickstart" majority "$urls"
 
-printf '\nThat was all. The code is examples/quickstart.c; shorter examples are beside it.\n'
+printf '\nDone. The source is examples/quickstart.c; shorter examples are beside it.\n'

@@ -48,7 +48,7 @@ static int take(rl_client *client, const char *name, rl_lock **ret_lock)
     if (rc) {
         char why[1000];
         rl_report_format(report, why, sizeof why);
-        fprintf(stderr, "%s is not ours: %s: %s\n", name, rl_strstatus(rc), why);
+        fprintf(stderr, "could not acquire %s: %s: %s\n", name, rl_strstatus(rc), why);
     }
     rl_report_free(report);
     return rc;

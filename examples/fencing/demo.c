@@ -117,7 +117,7 @@ static int hold(const char *who, long amount, int checked)
     } else {
         result = work(who, client, lock, amount, checked);
         if (rl_release(lock) == RL_LOST) {
-            say("  %s  gives the lock back, and learns only now that it had lost it", who);
+            say("  %s  releases the lock, and only now learns that it had lost it", who);
         }
     }
     rl_client_free(client);
@@ -158,7 +158,7 @@ static int play(int checked, long *ret_balance, int *ret_a)
     }
     say("     (A is stopped now, for longer than its lease of %d ms)", TTL_MS);
     int b = ended(start("B", OF_B, checked));
-    say("     (A goes on)");
+    say("     (A resumes)");
     kill(a, SIGCONT);
     *ret_a = ended(a);
     *ret_balance = redis("GET %s", account);
@@ -175,7 +175,7 @@ int main(int argc, char **argv)
     socket_path = argv[2];
     long balance = 0;
     int a = FAILED;
-    say("The account has %d. A shall add %d and B shall add %d, each under the lock: %d in the end.", START, OF_A, OF_B,
+    say("The balance is %d. A adds %d and B adds %d, each under the lock, so it should end at %d.", START, OF_A, OF_B,
         START + OF_A + OF_B);
 
     say("\n1. Without the check");

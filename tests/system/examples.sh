@@ -108,12 +108,12 @@ for i in 0 1; do
     "$leader" "$(servers_urls)" office >"$servers_dir/leader$i" 2>&1 &
     leaders+=("$!")
     server_pids+=("$!")
-    [ "$i" = 1 ] || until_said "$servers_dir/leader0" 'leads, term'
+    [ "$i" = 1 ] || until_said "$servers_dir/leader0" 'leading, term'
 done
 kill "${leaders[0]}"
 wait "${leaders[0]}"
-grep -q 'has stopped' "$servers_dir/leader0"
-until_said "$servers_dir/leader1" 'leads, term'
+grep -qx 'stopped' "$servers_dir/leader0"
+until_said "$servers_dir/leader1" 'leading, term'
 kill "${leaders[1]}"
 wait "${leaders[1]}"
 fails "$leader" http://127.0.0.1 office

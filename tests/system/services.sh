@@ -33,7 +33,7 @@ status_of "$cron_guard" "$urls" failing 60 sh -c 'exit 3'
 expect 'status of a command that fails' "$status" 3
 status_of "$cron_guard" "$urls" long 1 sleep 600 2>errors
 expect 'status of a command that was killed' "$status" 1
-grep -q 'its time is over' errors
+grep -q 'timed out, killed' errors
 status_of "$cron_guard" redis://127.0.0.1:1 nightly 60 true 2>errors
 expect 'status without a server' "$status" 75
 grep -q 'Connection refused' errors
