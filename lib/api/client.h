@@ -149,7 +149,7 @@ bool rli_same_endpoint(const struct rli_url *a, const struct rli_url *b);
 static inline bool rli_other_api(const rl_lock *handle, bool call_is_async)
 {
     return handle->env->on_loop != call_is_async &&
-           rli_invalid(call_is_async ? "the handle is of a blocking client" : "the handle is of an rl_async");
+           rli_invalid(call_is_async ? "the handle belongs to a blocking client" : "the handle belongs to an async client");
 }
 
 #endif

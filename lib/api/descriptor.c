@@ -94,7 +94,7 @@ int rl_async_open(const char *urls, const rl_options *options, rl_async **ret_as
 static int check_client(const rl_async *async)
 {
     if (!async || async->vtable != &vtable)
-        return rli_invalid("this call needs a client of rl_async_open");
+        return rli_invalid("this call needs a client created by rl_async_open");
     /* A child shares the set with its parent, and would take the parent's signal. */
     return rli_guard_forked(async->base.env.guard) ? RL_E_FORKED : RL_OK;
 }

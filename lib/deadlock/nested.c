@@ -354,7 +354,7 @@ static void explain(const struct rli_acquisition *acquisition, int status, rl_re
     if (!acquisition->is_local || (status != RL_LOST && status != RL_E_TOO_SLOW && status != RL_E_DEADLOCK))
         return;
     snprintf(text, sizeof text, "the owner holds %s, %s", acquisition->held,
-             status == RL_LOST         ? "which is lost: end its handles first"
+             status == RL_LOST         ? "which is lost: release or free its handles first"
              : status == RL_E_TOO_SLOW ? "but less than min_validity_ms of the lease is left"
                                        : "in a mode that keeps this request out");
     set_cause(report, text);

@@ -79,7 +79,7 @@ static int enter_to_wait(rl_election *election, struct rli_call *ret_inside)
     if (rc)
         return rc;
     if (election->entered || election->callback)
-        return rli_flush_and_leave(ret_inside, rli_invalid("another call, or a callback, takes this election's events"));
+        return rli_flush_and_leave(ret_inside, rli_invalid("this election's events already go to another call or a callback"));
     election->entered = election->attended = true;
     return RL_OK;
 }
@@ -114,7 +114,7 @@ int rl_election_fd(rl_election *election)
     if (rc)
         return rli_conclude_error(rc);
     if (election->callback)
-        return rli_conclude_error(rli_flush_and_leave(&inside, rli_invalid("a callback takes this election's events")));
+        return rli_conclude_error(rli_flush_and_leave(&inside, rli_invalid("this election's events go to a callback")));
     if (!election->alarm) {
         alarm = rli_alarm_new();
         if (alarm < 0)

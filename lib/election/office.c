@@ -184,7 +184,7 @@ static int advice(struct rli_standing standing)
 {
     if (standing.step == RLI_TERM_LEADS)
         return RL_OK;
-    rli_cause_text(standing.step == RLI_TERM_STOPS ? "the leader is to stop" : "this process does not lead");
+    rli_cause_text(standing.step == RLI_TERM_STOPS ? "the leader must stop" : "this process does not lead");
     return standing.step == RLI_TERM_STOPS ? RL_CANCELED : RL_LOST;
 }
 

@@ -7,7 +7,7 @@
 static const char *objection(const struct rli_client *client, enum rli_maintenance_step step)
 {
     if (client->env.terms.nodes != 1)
-        return step == RLI_HANDOVER ? "give only the URL whose primary is to change" : "give only the URL of the local server";
+        return step == RLI_HANDOVER ? "give only the URL of the deployment to fail over" : "give only the URL of the local server";
     if (step != RLI_HANDOVER && client->urls[0].kind != RLI_URL_STANDALONE)
         return "give the local server's own URL, not a Sentinel or Cluster URL";
     if (client->env.proxy)

@@ -113,7 +113,7 @@ static const char *discontinuity(const struct rli_group *group, const char *run_
     if (strcmp(info->run_id, run_id) != 0)
         return "has restarted";
     if (end_of_history(info, successor) < 0)
-        return "has another replication history";
+        return "has a different replication history";
     if (info->backlog_start < 0 || info->backlog_start > group->least_offset)
         return "has loaded other data, or its repl-backlog-size is too small for the writes since the handover began";
     return NULL;

@@ -264,7 +264,7 @@ static int resume(struct local *local, const struct rli_stop_state *state, struc
     }
     memcpy(why, m->why, sizeof why);
     if (!start_grace_period(local, state, saved)) {
-        rli_say(m, "the grace period is left to the first client: %s", m->why);
+        rli_say(m, "the grace period will start with the first client: %s", m->why);
         return m->status;
     }
     if (rli_canary_is_current(m, &saved->canary, &local->info))
@@ -283,7 +283,7 @@ int rli_after_start(struct rli_maintenance *m)
 
     (void)rli_state_parse(m->state, &state);
     if (!open_local(&local, m, startup_patience) || !await_final_ids(&local, &state)) {
-        rli_say(m, "the grace period is left to the first client: %s", m->why);
+        rli_say(m, "the grace period will start with the first client: %s", m->why);
         if (state.count && rli_now() < state.paused_until)
             rli_say(m, "%s: if it has not restarted, " RLI_MAY_BE_PAUSED, local.server.name);
         close_local(&local);

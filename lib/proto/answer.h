@@ -66,7 +66,7 @@ enum { RLI_MAX_WORDS = 256 };
 #define RLI_NO_TLS_ANSWER "TLS: no answer; is this a TLS port?"
 #define RLI_ONLY_ANNOUNCED_NAME "the certificate is valid for the announced name, but for no host of the URL"
 #define RLI_LACKS_IDS "INFO shows no "
-#define RLI_TRUST_ALL_PRICE "trust = all locks anyway, but a failover can then give a lock two holders"
+#define RLI_TRUST_ALL_PRICE "trust = all skips this check, but a failover can then give a lock two holders"
 
 /* The steps on the way to a reply, in their order. LOGIN is the whole handshake, and DISCOVERY the poll for the primary. */
 enum rli_connection_step {

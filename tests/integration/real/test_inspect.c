@@ -183,7 +183,7 @@ static void all_locks_are_found(void **state)
 static void who_waits_for_oneself_is_told(void **state)
 {
     (void)state;
-    static const char words[] = "locks are not re-entrant, and this client holds it";
+    static const char words[] = "this client already holds it (set request.owner to re-enter)";
     rl_client *client = patient(p.urls), *other = patient(p.urls);
     rl_report *report = new_report();
     rl_lock *first = taken(client, "a", LONG), *lock = taken(client, "self", LONG), *last = taken(client, "b", LONG);

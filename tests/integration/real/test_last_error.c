@@ -529,7 +529,7 @@ static void a_late_release_names_the_ttl(void **state)
 
 static void common_mistakes_are_named(void **state)
 {
-    static const char values[] = "it is 30000 and the ttl is 45000 ms";
+    static const char values[] = "the ttl of 45000 ms exceeds max_ttl_ms (30000)";
     rl_options options = options_with(SOON, 300);
     rl_request request = request_for("a", 0);
     rl_client *client;

@@ -249,7 +249,7 @@ static void expect_no_demotion(struct tool *tool)
     ts_equal(output_end, 1);
     ts_equal(calls_of(primary, "replicaof"), calls);
     if (is_primary(primary)) {
-        check_output("has restarted, or is no promoted replica");
+        check_output("has restarted, or is not a promoted replica");
         check_output("Do not lift the pause");
         ts_equal(calls_of(primary, "client|unpause"), 0);
     }

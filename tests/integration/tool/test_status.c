@@ -128,7 +128,7 @@ static void vouches(void **state)
     (void)run_tool("status", "--urls", ts_server_url(one), "vouched");
     ts_equal(ts_dbsize(one), 0); /* to look writes nothing */
     struct tool refused = start("run", "-n", "--set", file, "vouched", "true");
-    await_text(&refused, "may have a forgotten holder; grace period");
+    await_text(&refused, "in a grace period: a server may have lost locks");
     await_text(&refused, "redlatch trust --vouch");
     ts_equal(end_of(&refused), 75);
     ts_equal(run_tool("trust", "--set", file), 64);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_terminal.c - what a person sees: the tool runs on a pseudo-terminal of 80 by 24, whose screen is kept here. */
 #include "deployment.h"
+#include "proxy.h"
 #include "tool.h"
 
 #include <termios.h>
@@ -191,6 +192,60 @@ static void findings_and_help_break_between_words(void **state)
 }
 
 /* ---- Grace periods ---- */
+
+/* Returns a server whose grace period began so many hours ago. */
+static ts_server *server_restarted(int hours_ago)
+{
+    ts_server *own = server_in_grace();
+
+    ts_equal(run_tool("run", "--urls", ts_server_url(own), "-n", "first", "true"), 75);
+    char *canary = ts_get(own, "rl:redlatch-trust"), *born = strrchr(canary, ':') + 1, older[300];
+
+    snprintf(older, sizeof older, "%.*s%lld", (int)(born - canary), canary, strtoll(born, NULL, 10) - hours_ago * 3600000LL);
+    ts_set_px(own, "rl:redlatch-trust", older, 0);
+    free(canary);
+    return own;
+}
+
+static void a_restart_is_reported_for_a_day(void **state)
+{
+    static const struct {
+        const char *max_ttl; /* This option is harmless where no maximum is wanted. */
+        int hours_ago;
+        bool reported;
+    } rows[] = {{"--prefix=rl:", 23, true}, {"--prefix=rl:", 25, false}, {"--max-ttl=48h", 25, true}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        ts_server *own = server_restarted(rows[i].hours_ago);
+        const char *url = ts_server_url(own);
+
+        open_terminal(TOOL, "status", "--urls", url, rows[i].max_ttl, "job");
+        ts_equal(close_terminal(), 1);
+        ts_check((strstr(terminal.text, "job   free\n") == NULL) == rows[i].reported, "%s", terminal.text);
+        ts_check((strstr(terminal.text, "forgotten") != NULL) == rows[i].reported, "%s", terminal.text);
+        output_of((const char *[]){TOOL, "status", "--urls", url, rows[i].max_ttl, "job", NULL});
+        ts_check(strstr(output, "grace period") && strstr(output, "may have forgotten"), "the piped form has changed: %s", output);
+        output_of((const char *[]){TOOL, "doctor", "--urls", url, rows[i].max_ttl, "--samples=1", NULL});
+        ts_check((strstr(output, "may have forgotten") != NULL) == rows[i].reported, "%s", output);
+        ts_server_stop(own);
+    }
+}
+
+/* The library joins the note on a restart with one before it and one after it. */
+static void doctor_keeps_the_notes_beside_an_old_restart(void **state)
+{
+    ts_server *own = server_restarted(25);
+    ts_proxy *proxy = ts_proxy_to(own);
+
+    (void)state;
+    ts_ok(own, "ACL SETUSER default -subscribe");
+    output_of((const char *[]){TOOL, "doctor", "--urls", ts_server_url(own), "--samples=1", "--json", NULL});
+    ts_check(strstr(output, "\"waiters poll: no SUBSCRIBE\""), "%s", output);
+    ts_proxy_delay(proxy, TS_DOWN, 700);
+    output_of((const char *[]){TOOL, "doctor", "--urls", ts_proxy_url(proxy), "--node-timeout=2s", "--samples=1", "--json", NULL});
+    ts_in_time(strstr(output, "\"waiters poll: no SUBSCRIBE; node_timeout_ms is 2000"), "%s", output);
+}
 
 static void a_grace_period_comes_first(void **state)
 {
@@ -461,4 +516,5 @@ TOOL_MAIN(4, "terminal", ts_test(a_wait_keeps_one_line_current), ts_test(a_grace
           ts_test(findings_and_help_break_between_words), ts_test(a_wait_in_the_background_says_one_line),
           ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal), ts_test(a_suspended_watch_can_be_killed),
           ts_test(watch_notices_the_end_of_a_grace_period), ts_test(a_grace_period_is_found_on_any_shard),
-          ts_test(watch_needs_no_search_for_a_name))
+          ts_test(watch_needs_no_search_for_a_name), ts_test(a_restart_is_reported_for_a_day),
+          ts_test(doctor_keeps_the_notes_beside_an_old_restart))

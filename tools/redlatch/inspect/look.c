@@ -77,6 +77,30 @@ int64_t look_grantable_ms(const struct look *look)
     return longest == INT64_MAX ? -1 : longest;
 }
 
+/* Without max_ttl a grace period never ends for the very longest ttl, so an old one is no longer news. With it, the library reports
+ * only one that still runs. */
+bool grace_is_recent(int64_t elapsed_ms)
+{
+    enum { DAY_MS = 86400000 };
+
+    return elapsed_ms < DAY_MS || servers_settings()->max_ttl_ms;
+}
+
+/* The library joins its notes with semicolons. */
+const char *without_old_grace(const rl_node_result *node, char *text, size_t size)
+{
+    const char *all = node->cause, *note = grace_is_recent(node->grace_elapsed_ms) ? NULL : strstr(all, "may have forgotten locks");
+    const char *next = note ? strstr(note, "; ") : NULL;
+
+    if (!note)
+        snprintf(text, size, "%s", all);
+    else if (next)
+        snprintf(text, size, "%.*s%s", (int)(note - all), all, next + strlen("; "));
+    else
+        snprintf(text, size, "%.*s", note > all ? (int)(note - all - strlen("; ")) : 0, all);
+    return text;
+}
+
 const char *wait_words(const struct holder *holder, const char *before, char text[WAIT_TEXT])
 {
     char more[32] = "";

@@ -33,6 +33,12 @@ rl_node_result look_server(const struct look *look, size_t i);
 /* Returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
 int64_t look_grantable_ms(const struct look *look);
 
+/* Is a grace period that has run for so long worth reporting? */
+bool grace_is_recent(int64_t elapsed_ms);
+
+/* Copies the server's cause into text, without its note on a grace period that is not recent. Returns text. */
+const char *without_old_grace(const rl_node_result *node, char *text, size_t size);
+
 /* Describes the readers and permits, as in "1 reader, 2 permits". Returns text, which is empty if there are none. */
 const char *count_holders(const struct holders *holders, const char *separator, char text[COUNTS_SIZE]);
 

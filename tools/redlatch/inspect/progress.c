@@ -83,7 +83,7 @@ static void describe(rl_report *report, char words[WORDS_SIZE])
     int64_t grace_ms = last.grace_end - now_ms();
 
     if (rc < 0)
-        snprintf(words, WORDS_SIZE, "too few servers answer");
+        snprintf(words, WORDS_SIZE, "too few servers are answering");
     else if (grace_ms > 0 && look.holder.servers <= servers / 2)
         snprintf(words, WORDS_SIZE, "a grace period ends in %s", time_words(grace_ms + TICK_MS - 1, false, time));
     else if (rc == RL_OK)

@@ -13,14 +13,6 @@
 enum { SERVER, LATENCY, STATE, COLUMNS };
 enum { PROBES_PER_SHARD = 10, MOST_PROBES = 2000, LONGEST_SURVEY_MS = 1500, HEADLINE_SIZE = 200 };
 
-/* Without max_ttl a grace period never ends for the very longest ttl, so an old one is no longer news. */
-enum { OLD_GRACE_MS = 86400000 };
-
-static bool is_news(int64_t elapsed_ms)
-{
-    return elapsed_ms < OLD_GRACE_MS || servers_settings()->max_ttl_ms;
-}
-
 static bool is_listed(const struct table *servers, const char *address)
 {
     for (size_t i = COLUMNS + SERVER; i < servers->count; i += COLUMNS)
@@ -33,7 +25,7 @@ static void add_server(struct survey *survey, const rl_node_result *node)
 {
     const char *address = *node->server ? node->server : node->node;
     bool answers = node->outcome == RL_NODE_ABSENT || node->outcome == RL_NODE_YES || *node->holder_id;
-    bool in_grace = answers && node->grace_elapsed_ms && is_news(node->grace_elapsed_ms);
+    bool in_grace = answers && node->grace_elapsed_ms && grace_is_recent(node->grace_elapsed_ms);
     const char *state = answers && !in_grace ? "up" : *node->cause ? node->cause : rl_stroutcome(node->outcome);
 
     if (is_listed(&survey->servers, address))
@@ -73,7 +65,7 @@ void survey_take(rl_client *client, rl_report *report, struct survey *ret)
         for (size_t i = 0; i < rl_report_count(report); i++)
             add_server(ret, (rl_node_result[]){look_server(&look, i)});
         int64_t ms = look_grantable_ms(&look);
-        if (ms >= 0 && is_news(ms) && (ret->grantable_ms < 0 || ms < ret->grantable_ms))
+        if (ms >= 0 && grace_is_recent(ms) && (ret->grantable_ms < 0 || ms < ret->grantable_ms))
             ret->grantable_ms = ms;
     } while (has_cluster(report) && ++probes < PROBES_PER_SHARD * (ret->count + 1) && probes < MOST_PROBES && now_ms() < end);
 }
@@ -88,7 +80,7 @@ static const char *headline(const struct survey *survey, char text[HEADLINE_SIZE
         snprintf(effect, sizeof effect, "requests for a ttl above %lld s wait", (long long)survey->grantable_ms / 1000);
     snprintf(text, HEADLINE_SIZE, "grace period on %zu of %zu server%s: %s%s", survey->in_grace, survey->count,
              survey->count == 1 ? "" : "s", effect,
-             survey->grantable_ms < 0 ? "" : ", because a forgotten holder may still be working");
+             survey->grantable_ms < 0 ? "" : ", because the holder of a lost lock may still be working");
     return text;
 }
 

@@ -187,7 +187,7 @@ static void print_footer(FILE *out, const struct watch *watch, size_t shown, siz
         snprintf(counts, sizeof counts, "%zu lock%s", known, known == 1 ? "" : "s");
     if (watch->failure)
         snprintf(line, sizeof line, "%s; some may be missing: %s", counts,
-                 watch->failure == RL_E_AUTH ? "access denied" : "the search fails");
+                 watch->failure == RL_E_AUTH ? "access denied" : "the search failed");
     else if (watch->slow_search)
         snprintf(line, sizeof line, "%s; some may be missing while the search goes on", counts);
     else

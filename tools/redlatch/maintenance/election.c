@@ -65,7 +65,7 @@ static int64_t read_node_timeout(struct shard *shard)
         strtol(shard_info(shard, "valkey_version"), NULL, 10) >= 9)
         return 0;
     if (!ask(shard, RLI_TO_MEMBER, &shard->elect->address, "CONFIG", "GET", "cluster-*"))
-        shard_unchecked(shard, "whether the last election is four node timeouts ago");
+        shard_unchecked(shard, "whether four node timeouts have passed since the last election");
     const char *value = shard_field(shard, "cluster-node-timeout", 0);
     int64_t timeout = value ? strtoll(value, NULL, 10) : 0;
     return value && timeout < LEAST_TIMEOUT_MS ? LEAST_TIMEOUT_MS : timeout;

@@ -60,7 +60,7 @@ static bool read_operands(const char *command, const struct options *options, st
         if (!digits || digits > 9 || (*operand)[digits] != ':' || strlen(*operand + digits + 1) > RL_MAX_PREFIX)
             return say("%s: expected a database and a prefix of at most %d bytes, as in 0:rl:", command, RL_MAX_PREFIX), false;
         if (m->keyspace_count == RLI_MAX_KEYSPACES)
-            return say("%s: at most %d further prefixes are possible", command, RLI_MAX_KEYSPACES - 1), false;
+            return say("%s: at most %d additional prefixes are allowed", command, RLI_MAX_KEYSPACES - 1), false;
         m->keyspaces[m->keyspace_count++] = (struct rli_keyspace){(uint32_t)strtoul(*operand, NULL, 10), *operand + digits + 1};
     }
     return true;

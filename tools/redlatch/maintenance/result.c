@@ -109,7 +109,7 @@ static void check_old_primary(struct shard *shard)
 {
     const struct rli_primary *old = shard_primary(shard);
 
-    if (!expect(shard, follows_successor, old, "is no replica of the new primary"))
+    if (!expect(shard, follows_successor, old, "is not a replica of the new primary"))
         return;
     save_role(shard, old, "primary");
     if (shard->coordinated)
