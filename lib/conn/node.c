@@ -671,7 +671,9 @@ static rli_instant connection_deadline(const struct rli_node *node)
     case RLI_NODE_GREETING:
         return may_poll_ahead(node) ? RLI_GONE : step_deadline(node);
     case RLI_NODE_READY:
-        return node->conn.overfull ? RLI_GONE : node->owed.first ? given_up_at(node) : RLI_NEVER;
+        if (node->conn.overfull)
+            return RLI_GONE;
+        return node->owed.first ? given_up_at(node) : node->conn.idle_deadline ? node->conn.idle_deadline : RLI_NEVER;
     default:
         return node->expires;
     }
@@ -719,6 +721,14 @@ static void end_waiting(struct rli_node *node, rli_instant now)
         sweep(node, now);
 }
 
+/* The next call may come much later, and must then find out where the address leads (S11.13). */
+RLI_COLD static void expire(struct rli_node *node, rli_instant now)
+{
+    node->conn.idle_deadline = 0;
+    node->conn.misplaced = true;
+    rli_node_leave_misplaced(node, now);
+}
+
 void rli_node_tick(struct rli_node *node, rli_instant now)
 {
     if (node->role && node->trust.bare && now >= node->address_expires) /* it may go on waiting for the other shards */
@@ -745,7 +755,10 @@ void rli_node_tick(struct rli_node *node, rli_instant now)
             rli_node_failed(node, ETIMEDOUT, now);
             break;
         case RLI_NODE_READY:
-            rli_node_give_up_silent(node, now);
+            if (node->owed.first || node->conn.overfull)
+                rli_node_give_up_silent(node, now);
+            else
+                expire(node, now);
             break;
         case RLI_NODE_DRAINING:
             rli_node_drained(node, now);

@@ -326,9 +326,12 @@ void rli_servers_resumed(struct rli_servers *servers, rli_instant now)
 RLI_COLD void rli_servers_drop_overdue(struct rli_servers *servers, rli_instant now)
 {
     servers->pool.last_request = now;
-    for (uint32_t i = 0; i < servers->count; i++)
+    servers->pool.has_idle_deadline = false;
+    for (uint32_t i = 0; i < servers->count; i++) {
         if (servers->nodes[i]->state == RLI_NODE_READY)
             rli_node_tick(servers->nodes[i], now);
+        servers->pool.has_idle_deadline |= servers->nodes[i]->conn.idle_deadline != 0;
+    }
 }
 
 rli_instant rli_servers_reconnect_at(const struct rli_servers *servers)

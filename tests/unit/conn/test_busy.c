@@ -215,6 +215,50 @@ static void a_replica_gets_a_few_connections_at_once_and_then_two_a_second(void 
     finish();
 }
 
+/* A blocking client runs no timer between its calls. */
+static void the_first_call_after_a_pause_has_a_new_connection(void **state)
+{
+    (void)state;
+    for (int has_timers = 0; has_timers < 2; has_timers++) {
+        begin_known(RL_TRUST_AUTO);
+        demote();
+        call_in_turn(200);
+        int before = server->next_id;
+
+        if (has_timers)
+            pass(500 * MS);
+        else
+            fake.now += 500 * MS;
+        assert_true(has_timers == (node_of(0)->state == RLI_NODE_OFF));
+        rl_request request = {.size = sizeof request, .name = "a", .name_len = 1, .ttl_ms = TTL};
+        rl_lock *lock = rli_client_lock(net.client, &request, NULL);
+        struct rli_op *op = rli_op_new_acquire(&net.client->engine, lock, &request);
+        int ends = 0;
+
+        rli_lock_unref(lock);
+        op->owner = &ends;
+        op->done = op_done;
+        rli_op_start_call(op, fake.now);
+        assert_int_equal(node_of(0)->state, RLI_NODE_CONNECTING);
+        pass(STEP * MS);
+        assert_int_equal(take(op, NULL), RL_E_NO_QUORUM);
+        assert_true(server->next_id > before);
+        finish();
+    }
+}
+
+static void a_replica_that_is_promoted_keeps_its_connection(void **state)
+{
+    (void)state;
+    begin_known(RL_TRUST_AUTO);
+    demote();
+    call_in_turn(200);
+    server->says = server->says_of_enrolment = NULL;
+    assert_int_equal(connections_in(TTL + 200), 0);
+    assert_true(granted > 0);
+    finish();
+}
+
 static void another_canary_leads_to_a_connection_at_once(void **state)
 {
     static const char newer[] = "v1:fedcba9876543210:run-8:0";
@@ -270,6 +314,8 @@ int main(void)
         cmocka_unit_test(a_kept_connection_records_a_later_flush),
         cmocka_unit_test(locks_return_one_grace_period_after_loading),
         cmocka_unit_test(a_replica_gets_a_few_connections_at_once_and_then_two_a_second),
+        cmocka_unit_test(the_first_call_after_a_pause_has_a_new_connection),
+        cmocka_unit_test(a_replica_that_is_promoted_keeps_its_connection),
         cmocka_unit_test(another_canary_leads_to_a_connection_at_once),
         cmocka_unit_test(holders_that_must_stop_get_ten_connections_a_second),
     };
