@@ -253,6 +253,12 @@ static inline void await_empty(struct loop *loop)
     ts_check(!expired, "%lld leases have expired, and were not released", (long long)expired);
 }
 
+/* For leases that are meant to run out. */
+static inline void await_all_expired(struct loop *loop)
+{
+    AWAIT(loop, keys_on_servers() == 0);
+}
+
 static inline bool all_released_within(int64_t ms)
 {
     for (int i = 0; i < p.count; i++)

@@ -529,7 +529,7 @@ static void a_callback_that_blocks(void **state)
         }
     }
     ts_check(expired > 0, "none was too slow");
-    await_empty(&loop);
+    await_all_expired(&loop);
     loop_end(&loop);
 }
 

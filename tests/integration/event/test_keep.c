@@ -238,7 +238,7 @@ static void hold_cap_with(int64_t ttl_ms, int64_t max_hold_ms, uint32_t drift_pp
     ts_between((held.told[0].at_ns - before) / MS, max_hold_ms - drift - 2, LONG);
     ts_between((held.told[0].at_ns - after) / MS, 0, max_hold_ms + slack());
     rl_lock_free(held.lock);
-    await_empty(&loop);
+    await_all_expired(&loop);
     loop_end(&loop);
 }
 
@@ -306,7 +306,7 @@ static void not_renewed(void **state)
         run_for(&loop, 20);
         ts_equal(held.events, 1);
         ts_equal(release(&loop, held.lock), RL_LOST);
-        await_empty(&loop);
+        await_all_expired(&loop);
         loop_end(&loop);
     }
 }
@@ -344,7 +344,7 @@ static void an_import_is_renewed(void **state)
     rl_lock_free(held.lock);
     AWAIT(&loop, call.times);
     ts_equal(call.status, RL_LOST);
-    await_empty(&loop);
+    await_all_expired(&loop);
     loop_end(&loop);
 }
 
@@ -440,7 +440,7 @@ static bool one_majority_stop(struct loop *loop, struct delays *delays)
     ts_server_resume(P1);
     ts_server_resume(P3);
     rl_lock_free(held.lock);
-    await_empty(loop);
+    await_all_expired(loop);
     return warned;
 }
 
@@ -915,7 +915,7 @@ static void holder_stopped(void **state)
     ts_child child = ts_child_start(stops_itself, NULL);
     ts_equal(waitpid(child.pid, &status, WUNTRACED), child.pid);
     ts_check(WIFSTOPPED(status), "the child ended instead of stopping");
-    check_gone(key);
+    await_expiry(key);
     rl_client *other = patient(p.urls);
     warm_up(other);
     rl_lock *lock = taken(other, "job", LONG);

@@ -315,6 +315,15 @@ static inline int64_t releases(ts_server *server)
     return ts_calls(server, "evalsha") + ts_calls(server, "eval");
 }
 
+/* For a lease that is meant to run out. */
+static inline void await_expiry(const char *key)
+{
+    for (int i = 0; i < p.count; i++)
+        if (ts_server_pid(p.at[i]) != 0)
+            ts_check(ts_wait_absent(p.at[i], key, SOON), "%s still holds %s", ts_server_url(p.at[i]), key);
+}
+
+/* For a lock that has to be released: an expiry does not count. */
 static inline void check_gone(const char *key)
 {
     for (int i = 0; i < p.count; i++)

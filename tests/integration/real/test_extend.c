@@ -456,7 +456,7 @@ static void at_the_edge_of_the_lease(void **state)
         rl_lock *lock = NULL;
         int rc = rl_acquire(client, "job", TTL, SOON, &lock);
         ts_equal(rc, RL_OK);
-        int64_t left = rl_lock_remaining_ms(lock);
+        int64_t expired = ts_now_ms() + TTL + 2, left = rl_lock_remaining_ms(lock);
         ts_sleep_ms(left - 2 + i % 4);
         rc = rl_extend(lock, LONG, NULL);
         ts_check(rc == RL_OK || rc == RL_LOST, "%s", rl_strstatus(rc));
@@ -467,6 +467,8 @@ static void at_the_edge_of_the_lease(void **state)
         } else {
             ts_equal(rl_lock_remaining_ms(lock), 0);
             ts_equal(rl_release(lock), RL_LOST); /* S6.3, although the servers may have extended it */
+            while (ts_now_ms() < expired)        /* A key that they have not extended may expire before its release. */
+                ts_sleep_ms(1);
         }
         check_gone(key);
     }
@@ -907,7 +909,7 @@ static void holder_stopped_between_calls(void **state)
     struct after_stop found = {0};
     ts_child child = ts_child_start(stops_itself, NULL);
     await_stop(&child);
-    check_gone(key);
+    await_expiry(key);
     rl_client *other = warm(p.urls);
     rl_lock *lock = taken(other, "job", LONG);
     int64_t calls = releases(P1);

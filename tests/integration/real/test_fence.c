@@ -523,7 +523,7 @@ static void is_stopped_in_between(struct net *net, const struct stopped *a)
     ts_child child = ts_child_start(acquire_slowly, (void *)(uintptr_t)a);
     ts_check(ts_proxy_wait_held(net->at[1], 1, SOON), "nothing is held");
     ts_check(kill(child.pid, SIGSTOP) == 0, "kill");
-    check_gone("rl:f1");
+    await_expiry("rl:f1");
     rl_client *client = fencing(p.urls, a->fence, a->node);
     rl_lock *lock = taken(client, "f1", LONG);
     int64_t token = rl_lock_fence(lock);
@@ -565,7 +565,7 @@ static void stopped_before_the_minted_token_is_read(void **state)
     ts_check(ts_wait_present(P2, "{rl:f1}:fence", SOON), "nothing is minted");
     kill(child.pid, SIGSTOP);
     int64_t first = counter(P2, "{rl:f1}:fence");
-    check_gone("rl:f1");
+    await_expiry("rl:f1");
     rl_client *client = fencing(p.urls, RL_FENCE_NODE, 1);
     rl_lock *lock = taken(client, "f1", LONG);
     ts_check(rl_lock_fence(lock) > first, "B's token is not the highest");
@@ -849,7 +849,7 @@ static void two_start(struct two *t)
     t->client = fencing(ts_server_url(P1), RL_FENCE_QUORUM, 0);
     t->store = patient(ts_server_url(P2));
     t->stale = taken(t->client, "two", 300);
-    check_gone("rl:two");
+    await_expiry("rl:two");
     t->fresh = taken(t->client, "two", LONG);
 }
 

@@ -745,7 +745,7 @@ static void wait_lost_from_other_threads(void **state)
                 ts_flush(p.at[i]);
         for (int i = 1; i < WAITERS; i++)
             ts_equal(waiter_end(&w[i]), how < 2 ? RL_CANCELED : RL_LOST);
-        check_gone(key);
+        (how == 1 || how == 2 ? await_expiry : check_gone)(key);
         if (how < 2)
             continue;
         check_lost(lock, how == 2 ? RL_LOST_EXPIRED : RL_LOST_QUORUM_GONE);
@@ -836,7 +836,7 @@ static void descriptors_made_late(void **state)
     ts_equal(rl_lock_wait_lost(lock, RL_FOREVER), RL_LOST);
     ts_check(!readable(fd), "an import that nobody has extended");
     ts_check(readable(rl_lock_lost_fd(lock)), "lost, but not readable");
-    check_gone(key);
+    await_expiry(key);
     ts_equal(rl_extend(import, LONG, NULL), RL_LOST);
     ts_check(readable(fd), "lost, but not readable");
     ts_equal(rl_lock_lost_reason(import), RL_LOST_QUORUM_GONE);
@@ -1111,7 +1111,7 @@ static void holder_stopped(void **state)
     ts_child child = ts_child_start(stops_itself, NULL);
     ts_equal(waitpid(child.pid, &status, WUNTRACED), child.pid);
     ts_check(WIFSTOPPED(status), "the child ended instead of stopping");
-    check_gone(key);
+    await_expiry(key);
     rl_client *other = warm(p.urls);
     rl_lock *lock = taken(other, "job", LONG);
     UNTIL(ts_servers_holding(&p, key) == 3);

@@ -80,7 +80,7 @@ static void handles_share_one_lock_and_end_in_any_order(void **state)
         ts_equal(rl_fenced_set(client, "data", 4, last, "x", 1, NULL), RL_OK);
         ts_equal(rl_lock_stop_renewing(last), RL_OK);
         ts_equal(first ? rl_release(last) : rl_release_after(last, 1, NULL), RL_OK);
-        check_gone("rl:a");
+        (first ? check_gone : await_expiry)("rl:a");
     }
     ts_equal(stats_of(client).acquires[RL_RESULT_OK], 3);
     ts_equal(stats_of(client).held, 0);

@@ -33,7 +33,7 @@ static void released_too_late(void **state)
     warm_up(client);
     rl_lock *lock = taken(client, "r1", 100 * ts_slowness());
     await_end(lock);
-    check_gone("rl:r1");
+    await_expiry("rl:r1");
     ts_equal(rl_release_with(lock, 0, report), RL_LOST);
     ts_equal(rl_report_free_in_ms(report), 0);
     rl_client_free(client);
@@ -486,7 +486,7 @@ static void released_too_late_without_waiting(void **state)
     await_end(lock);
     ts_equal(rl_release_with(lock, RL_NO_WAIT, NULL), RL_LOST);
     rl_client_free(client);
-    check_gone("rl:quick");
+    await_expiry("rl:quick");
 }
 
 /* Nothing can be written yet: it is not sent, and made up for later. */
@@ -537,7 +537,7 @@ static void forgotten_locks_stay_until_their_lease_ends(void **state)
     rl_client_free(client);
     for (int i = 0; i < 3; i++)
         ts_equal(releases(p.at[i]), 0);
-    check_gone("rl:forgotten");
+    await_expiry("rl:forgotten");
 }
 
 static void the_client_is_gone(void **state)

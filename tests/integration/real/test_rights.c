@@ -68,7 +68,9 @@ static void expect(const char *right, const char *text)
     ts_equal(rl_release(lock), RL_OK);
     rl_report_free(report);
     rl_client_free(client);
-    ts_check(ts_wait_all_released(P1, SOON), "without %s: a key stays", right ? right : "nothing"); /* at once, but without ZREM */
+    if (right && strcmp(right, "+zrem") == 0)
+        ts_check(ts_wait_absent(P1, "{rl:rights}:queue", SOON), "the queue does not expire");
+    ts_check(ts_wait_all_released(P1, SOON), "without %s: a key stays", right ? right : "nothing");
 }
 
 /* Without a right that only the queue needs, locks work, and the check says why waiters poll (D28, S4.9). */
