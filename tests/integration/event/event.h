@@ -233,24 +233,23 @@ static inline int keys_on_servers(void)
     return keys;
 }
 
-static inline int64_t expired_keys(void)
+/* Like ts_wait_released, while the loop runs. No key of that server may expire meanwhile. key: NULL = all. */
+static inline void await_released(struct loop *loop, ts_server *server, const char *key)
 {
-    int64_t keys = 0;
-    for (int i = 0; i < p.count; i++)
-        keys += ts_server_pid(p.at[i]) != 0 ? ts_info_int(p.at[i], "expired_keys") : 0;
-    return keys;
-}
+    int64_t began = ts_mono_ms(), expired = ts_info_int(server, "expired_keys");
 
-/* Like ts_wait_all_released, while the loop runs. */
-static inline void await_empty(struct loop *loop)
-{
-    int64_t began = ts_mono_ms(), expired = expired_keys();
-
-    AWAIT(loop, keys_on_servers() == 0);
-    expired = expired_keys() - expired;
+    AWAIT(loop, key ? !ts_exists(server, key) : ts_dbsize(server) == 0);
+    expired = ts_info_int(server, "expired_keys") - expired;
     ts_in_time(!expired || ts_mono_ms() >= began + SOON, "%lld short leases have expired, and were not released",
                (long long)expired);
     ts_check(!expired, "%lld leases have expired, and were not released", (long long)expired);
+}
+
+static inline void await_empty(struct loop *loop)
+{
+    for (int i = 0; i < p.count; i++)
+        if (ts_server_pid(p.at[i]) != 0)
+            await_released(loop, p.at[i], NULL);
 }
 
 /* For leases that are meant to run out. */

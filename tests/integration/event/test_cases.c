@@ -104,7 +104,7 @@ static void a_late_reply_is_nobody_elses(void **state)
     AWAIT(&loop, call.times);
     ts_equal(call.status, RL_BUSY);
     ts_check(ts_holds(P1, "rl:held", foreign), "the other's key was touched");
-    AWAIT(&loop, !ts_exists(P1, key));
+    await_released(&loop, P1, key);
     loop_end(&loop);
     ts_proxy_stop(proxy);
 }
@@ -554,7 +554,7 @@ static void answers_count_before_deadlines(void **state)
     ts_check(call.status == RL_OK, "%s", rl_strstatus(call.status));
     ts_proxy_clear(proxy);
     start_release(call.lock, NULL);
-    AWAIT(&loop, ts_dbsize(P1) == 0);
+    await_released(&loop, P1, NULL);
     loop_end(&loop);
     ts_proxy_stop(proxy);
 }

@@ -220,7 +220,7 @@ static void on_unix_sockets(void **state)
     ts_equal(extend(&loop, lock, LONG), RL_OK);
     ts_equal(release(&loop, lock), RL_OK);
     for (int i = 0; i < 3; i++)
-        AWAIT(&loop, ts_dbsize(servers[i]) == 0);
+        await_released(&loop, servers[i], NULL);
     loop_end(&loop);
 }
 
@@ -734,7 +734,8 @@ static void all_or_none_with_faults(void **state)
     ts_equal(rl_async_acquire_all(loop.async, names, NULL, 2, &request, on_acquired, &call, NULL), RL_OK);
     AWAIT(&loop, call.times);
     ts_check(call.status != RL_OK, "one server is no quorum");
-    AWAIT(&loop, !ts_exists(P1, "rl:a") && !ts_exists(P2, "rl:a"));
+    await_released(&loop, P1, "rl:a");
+    await_released(&loop, P2, "rl:a");
     ts_command(P2, "DEL rl:b");
     call = (struct call){0};
     ts_equal(rl_async_acquire_all(loop.async, names, NULL, 2, &request, on_acquired, &call, NULL), RL_OK);
@@ -742,7 +743,8 @@ static void all_or_none_with_faults(void **state)
     ts_equal(call.status, RL_OK);
     ts_equal(release(&loop, call.lock), RL_OK);
     ts_server_resume(P3);
-    AWAIT(&loop, !ts_exists(P3, "rl:a") && !ts_exists(P3, "rl:b"));
+    await_released(&loop, P3, "rl:a");
+    await_released(&loop, P3, "rl:b");
     loop_end(&loop);
 }
 

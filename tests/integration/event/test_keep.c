@@ -383,7 +383,7 @@ static void minority_end(struct patience *h)
            (long long)lease(), h->trouble.stops, (long long)h->least_ms);
     ts_equal(give_back(&h->loop, &h->held), RL_OK);
     for (int i = 0; i < h->servers.count; i++)
-        AWAIT(&h->loop, !ts_exists(h->servers.at[i], key));
+        await_released(&h->loop, h->servers.at[i], key);
     loop_end(&h->loop);
     ts_servers_stop(&h->servers);
 }
@@ -827,7 +827,7 @@ static void fenced_with(uint32_t fence)
         check_quiet(&held);
         ts_equal(give_back(&loop, &held), RL_OK);
         for (int j = 0; j < 3; j++)
-            AWAIT(&loop, !ts_exists(p.at[j], key));
+            await_released(&loop, p.at[j], key);
     }
     loop_end(&loop);
 }
