@@ -29,10 +29,11 @@ void report_key(void)
     fflush(stdout);
 }
 
-/* The names in the JSON must not change, so these figures and variants are printed under other ones. */
+/* The names in the JSON must not change, so these figures, units and variants are printed under other ones. */
 static const char *printed_name(const char *name)
 {
     static const char *const names[][2] = {
+        {"a cycle", "per cycle"},
         {"counters, of a cycle", "statistics, share of a cycle"},
         {"scripts to take a lock, a server", "scripts per acquire and server"},
         {"commands a hand-off", "commands per hand-off"},
@@ -155,7 +156,7 @@ void report_rate_ratio(struct report *report, const struct comparison *compariso
 
 static void print_figure(const char *label, const char *name, double value, const char *suffix)
 {
-    printf("  %-28s %-28s %12.2f %s\n", label, printed_name(name), value, suffix);
+    printf("  %-28s %-28s %12.2f %s\n", label, printed_name(name), value, printed_name(suffix));
     fflush(stdout);
 }
 
