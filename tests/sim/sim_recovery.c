@@ -38,14 +38,14 @@ static struct name hot_names[HOT_NAMES];
 static struct user {
     struct call {
         struct user *user; /* NULL: the place is free */
-        enum kind kind;
         struct name *name;
-        int mode;
         rl_lock *lock;
+        enum kind kind;
+        int mode;
     } calls[MOST_CALLS], renewed;
     struct name own_names[MOST_CALLS], renewed_name; /* An uncontended call has the name of its place. */
-    int places;                                      /* No call has had a place beyond these. */
     rl_election *election;
+    int places; /* No call has had a place beyond these. */
     bool leads;
 } users[MAX_CLIENTS];
 
@@ -427,7 +427,8 @@ static const char *worse_than(const struct figures *before)
                 return "a healthy server does not vote";
     if (seen.unheld > before->unheld || seen.unled > before->unled)
         return "a renewed lock or a leader is missing";
-    if (seen.connects > before->connects + nature.clients * nature.servers || seen.open > before->open + 2L * nature.clients)
+    if (seen.connects > before->connects + (int64_t)nature.clients * nature.servers ||
+        seen.open > before->open + 2L * nature.clients)
         return "there are more connections";
     if (seen.commands * before->locks * 2 > before->commands * seen.locks * 3)
         return "a lock takes more commands";
@@ -438,9 +439,9 @@ static const char *worse_than(const struct figures *before)
 
 /* A client notices that a server is back after its back-off, and may only then start the grace period. A silent connection takes
  * longer: a whole handshake if the server is needed (FC5), and more if the quorum can do without it. */
-static int64_t recovery_ms(void)
+static int recovery_ms(void)
 {
-    int64_t unnoticed = !has(MUTE) ? BACKOFF_MS : nature.servers > 1 ? SILENCE_MS : HANDSHAKE_MS;
+    int unnoticed = !has(MUTE) ? BACKOFF_MS : nature.servers > 1 ? SILENCE_MS : HANDSHAKE_MS;
 
     return unnoticed + TTL_MS * 101 / 100 + nature.topologies * POLL_MS + 4 * NODE_TIMEOUT_MS;
 }
