@@ -149,7 +149,7 @@ bool rli_same_endpoint(const struct rli_url *a, const struct rli_url *b);
 static inline bool rli_other_api(const rl_lock *handle, bool call_is_async)
 {
     return handle->env->on_loop != call_is_async &&
-           rli_invalid(call_is_async ? "the handle belongs to a blocking client" : "the handle belongs to an async client");
+           rli_invalid(call_is_async ? "the handle belongs to a blocking client" : "the handle belongs to an rl_async client");
 }
 
 #endif

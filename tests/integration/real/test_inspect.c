@@ -183,7 +183,7 @@ static void all_locks_are_found(void **state)
 static void who_waits_for_oneself_is_told(void **state)
 {
     (void)state;
-    static const char words[] = "this client already holds it, and locks are re-entrant only with request.owner";
+    static const char words[] = "locks are not re-entrant without request.owner, and this client holds it";
     rl_client *client = patient(p.urls), *other = patient(p.urls);
     rl_report *report = new_report();
     rl_lock *first = taken(client, "a", LONG), *lock = taken(client, "self", LONG), *last = taken(client, "b", LONG);
