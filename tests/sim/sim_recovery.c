@@ -414,6 +414,15 @@ static bool falls_short(int64_t count, int64_t expected, bool by_chance)
     return count * 10 < expected * 9 && (!by_chance || (expected - count) * (expected - count) > 16 * expected);
 }
 
+/* A kind of call that fails before the faults would not be expected to succeed after them. Hot names are often held. */
+static bool carries_load(void)
+{
+    for (enum kind kind = 0; kind < HOT; kind++)
+        if (seen.granted[kind] < seen.ended[kind])
+            return false;
+    return seen.granted[WRITE] && seen.granted[load.kind] && (!load.hot_gap || seen.granted[HOT]) && !seen.unheld && !seen.unled;
+}
+
 /* Returns what is worse than `before`, or NULL. */
 static const char *worse_than(const struct figures *before)
 {
@@ -548,7 +557,7 @@ void recovery_run(void)
     measure();
     struct figures before = seen;
 
-    if (seen.granted[WRITE] < seen.ended[WRITE] || seen.unheld || seen.unled)
+    if (!carries_load())
         violated("the load is not carried without faults: %s", load.refusal);
     load.unsafe = faults_void_safety();
     run_faults();
