@@ -621,7 +621,7 @@ static void another_took_it_before_the_confirmation(void **state)
     ts_child_read(&child, &rc, sizeof rc, SOON);
     ts_equal(rc, RL_BUSY);
     ts_equal(ts_child_wait(&child, SOON), 0);
-    ts_check(ts_wait_absent(P1, "rl:f1", SOON), "A's lock stays");
+    ts_check(ts_wait_released(P1, "rl:f1", SOON), "A's lock stays");
     let_go(lock);
     rl_client_free(client);
 }
