@@ -460,7 +460,27 @@ static void stall_of_a_shard_is_forgotten(bool cluster)
     rl_client_free(client);
 }
 
+/* T3: the server has lost its canary and refuses the new one, so each call has to write it again, after a poll. Without a request
+ * for that poll, a call would wait for its whole node timeout. */
+static void refused_canary_delays_no_try_lock(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_lock *lock;
+    vouch_for(d->url, NULL);
+    ts_flush(first_primary(d));
+    ts_ok(first_primary(d), "CONFIG SET min-replicas-to-write 1");
+    rl_client *client = strict_client(d->url, SOON);
+    for (int i = 0; i < 20; i++) {
+        ts_equal(rl_acquire(client, "{b}x", LONG, 0, &lock), RL_E_NO_QUORUM);
+        ts_check(strstr(rl_last_error(), "NOREPLICAS"), "call %d: %s", i, rl_last_error());
+        ts_sleep_ms(50);
+    }
+    rl_client_free(client);
+}
+
 const struct topology_case poll_cases[] = {
+    CASE(refused_canary_delays_no_try_lock, SENTINEL | QUICK),
+    CASE(refused_canary_delays_no_try_lock, CLUSTER),
     CASE(return_to_the_old_primary, SENTINEL),
     CASE(late_reply_of_the_old_primary, BOTH),
     CASE(client_paused_between_poll_and_reply, BOTH),
