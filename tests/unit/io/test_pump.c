@@ -3,6 +3,7 @@
  * descriptor and when, how much is read, and which answer of the resolver serves which attempt. */
 #include "../fake_port.h"
 #include "api/client.h"
+#include "conn/connect.h"
 #include "io/io.h"
 #include "os/sock.h"
 #include "proto/script.h"
@@ -288,6 +289,17 @@ static void one_that_is_still_in_use_stays(void **state)
     assert_true(t.socks[0].closed);
 }
 
+/* A driver takes serial 0 for "not watched", and would register the same descriptor again and again. */
+static void the_serial_of_a_connection_is_never_0(void **state)
+{
+    struct rli_request request = {0};
+
+    (void)state;
+    t.node.link.serial = UINT32_MAX;
+    be_ready(&request);
+    assert_int_equal(t.node.link.serial, 1);
+}
+
 /* ---- Reading ------------------------------------------------------------------------------------------------------------------------------ */
 
 /* A connection that rested, with a straggler's answer on it and then its end: both are seen before anything more is sent on it. */
@@ -316,6 +328,25 @@ static void a_look_at_the_handshake_reads_to_the_end(void **state)
     last_sock()->in = "+OK\r\n";
     last_sock()->finished = true;
     rli_pump_look(&t.pump, false, fake.now);
+    assert_int_equal(t.node.state, RLI_NODE_OFF);
+}
+
+/* S11.12: a draining node refuses requests at once, so a try-lock never waits, and nothing else would read its last reply. */
+static void a_look_ends_a_drain(void **state)
+{
+    struct rli_request request = {.creates = true};
+    struct rli_answer why;
+
+    (void)state;
+    be_ready(&request);
+    rli_node_give_up_silent(&t.node, fake.now);
+    flush();
+    assert_int_equal(t.node.state, RLI_NODE_DRAINING);
+    rli_pump_look(&t.pump, false, fake.now);
+    assert_true(rli_node_refuses(&t.node, false, false, true, fake.now, &why) && why.outcome == RL_NODE_LATE);
+    last_sock()->in = "+OK\r\n";
+    rli_pump_look(&t.pump, false, fake.now);
+    assert_int_equal(t.answers, 1);
     assert_int_equal(t.node.state, RLI_NODE_OFF);
 }
 
@@ -535,7 +566,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_descriptor_is_not_closed_under_a_system_call, begin, end),
         cmocka_unit_test_setup_teardown(one_that_is_still_in_use_stays, begin, end),
+        cmocka_unit_test_setup_teardown(the_serial_of_a_connection_is_never_0, begin, end),
         cmocka_unit_test_setup_teardown(a_look_reads_to_the_end, begin, end),
+        cmocka_unit_test_setup_teardown(a_look_ends_a_drain, begin, end),
         cmocka_unit_test_setup_teardown(a_look_at_the_handshake_reads_to_the_end, begin, end),
         cmocka_unit_test_setup_teardown(a_short_read_is_the_last, begin, end),
         cmocka_unit_test_setup_teardown(a_look_in_vain_reads_once, begin, end),
