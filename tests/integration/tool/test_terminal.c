@@ -193,17 +193,28 @@ static void findings_and_help_break_between_words(void **state)
 
 /* ---- Grace periods ---- */
 
+/* Moves the start of the server's grace period into the past. */
+static void backdate(ts_server *own, int hours)
+{
+    char key[64], older[300];
+
+    snprintf(key, sizeof key, "%s", ts_ok(own, "KEYS rl:redlatch-trust*"));
+    char *canary = ts_get(own, key);
+    ts_check(canary, "no canary");
+    char *born = strrchr(canary, ':') + 1;
+
+    snprintf(older, sizeof older, "%.*s%lld", (int)(born - canary), canary, strtoll(born, NULL, 10) - hours * 3600000LL);
+    ts_set_px(own, key, older, 0);
+    free(canary);
+}
+
 /* Returns a server whose grace period began so many hours ago. */
 static ts_server *server_restarted(int hours_ago)
 {
     ts_server *own = server_in_grace();
 
     ts_equal(run_tool("run", "--urls", ts_server_url(own), "-n", "first", "true"), 75);
-    char *canary = ts_get(own, "rl:redlatch-trust"), *born = strrchr(canary, ':') + 1, older[300];
-
-    snprintf(older, sizeof older, "%.*s%lld", (int)(born - canary), canary, strtoll(born, NULL, 10) - hours_ago * 3600000LL);
-    ts_set_px(own, "rl:redlatch-trust", older, 0);
-    free(canary);
+    backdate(own, hours_ago);
     return own;
 }
 
@@ -316,6 +327,32 @@ static void a_grace_period_is_found_on_any_shard(void **state)
         const char *row = strstr(terminal.text, expected);
         ts_check(row && strstr(row, "may have forgotten") && strstr(row, "may have forgotten") < strchr(row, '\n'), "%s",
                  terminal.text);
+    }
+    ts_deployment_stop(cluster);
+}
+
+/* Every shard has a note, since waiters cannot subscribe. In the second round, each also has an old restart. Which shard doctor
+ * looks at first is chance. */
+static void doctor_names_the_latest_grace_period(void **state)
+{
+    ts_deployment *cluster = ts_cluster_start(&(ts_deployment_options){0});
+    (void)state;
+
+    ts_equal(run_tool("trust", "--urls", cluster->url, "--vouch", "--yes"), 0);
+    for (int i = 0; i < 3; i++)
+        ts_ok(cluster->members[i].server, "ACL SETUSER default -subscribe");
+    for (int i = 0; i < 6; i++) {
+        const ts_member *shard = &cluster->members[i % 3];
+        char expected[80];
+
+        ts_flush(shard->server);
+        snprintf(expected, sizeof expected, ":%d\",\"text\":\"waiters poll: no SUBSCRIBE; may have forgotten", shard->port);
+        for (int run = 0; run < 3; run++) {
+            output_of((const char *[]){TOOL, "doctor", "--urls", cluster->url, "--trust=strict", "--node-timeout=10s",
+                                       "--samples=1", "--json", NULL});
+            ts_check(strstr(output, expected), "flush %d: %s", i, output);
+        }
+        backdate(shard->server, 30 * 24);
     }
     ts_deployment_stop(cluster);
 }
@@ -517,4 +554,4 @@ TOOL_MAIN(4, "terminal", ts_test(a_wait_keeps_one_line_current), ts_test(a_grace
           ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal), ts_test(a_suspended_watch_can_be_killed),
           ts_test(watch_notices_the_end_of_a_grace_period), ts_test(a_grace_period_is_found_on_any_shard),
           ts_test(watch_needs_no_search_for_a_name), ts_test(a_restart_is_reported_for_a_day),
-          ts_test(doctor_keeps_the_notes_beside_an_old_restart))
+          ts_test(doctor_keeps_the_notes_beside_an_old_restart), ts_test(doctor_names_the_latest_grace_period))
