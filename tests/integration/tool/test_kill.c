@@ -312,6 +312,29 @@ static void both_processes_stopped(void **state)
     ts_equal(end_of(&tool), 79);
 }
 
+/* The keeper sleeps until the stop signal is due. The server is paused as it wakes, or a renewal could come first. */
+static void a_pause_within_the_lease_is_no_expiry(void **state)
+{
+    (void)state;
+    ts_server *own = ts_server_start(NULL);
+    struct tool tool = start("run", "-v", "--urls", ts_server_url(own), "--node-timeout", "10s", "-t", "16s", "-g", "6500ms",
+                             "paused", "sh", "-c", "echo ready; exec sleep 600");
+    await_text(&tool, "ready");
+    pid_t keeper = child_of(tool.child.pid);
+    ts_check(keeper, "no keeper");
+    kill(keeper, SIGSTOP);
+    while (ts_pttl(own, "rl:paused") > 7400)
+        ts_sleep_ms(20);
+    ts_server_pause(own);
+    kill(keeper, SIGCONT);
+    await_text(&tool, "stopping the command");
+    ts_server_resume(own);
+    await_text(&tool, "hint: raise the ttl");
+    ts_in_time(strstr(tool.text, "stopped in time") && strstr(tool.text, "this process was paused"), "%s", tool.text);
+    ts_check(!strstr(tool.text, "expired"), "%s", tool.text);
+    ts_equal(end_of(&tool), 79);
+}
+
 /* The keeper is still searching for whom to send SIGTERM when the front has to stop the command. */
 static void host_is_crowded(void **state)
 {
@@ -388,9 +411,10 @@ static void uses_only_a_delegated_cgroup(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        ts_test(proc_of_an_outer_namespace),     ts_test(proc_hides_the_command), ts_test(both_processes_stopped),
-        ts_test(uses_only_a_delegated_cgroup),   ts_test(command_keeps_forking),  ts_test(an_older_child_is_spared),
-        ts_test(forking_command_loses_its_lock), ts_test(refuses_without_proc),   ts_test(host_is_crowded)};
+        ts_test(proc_of_an_outer_namespace),           ts_test(proc_hides_the_command), ts_test(both_processes_stopped),
+        ts_test(uses_only_a_delegated_cgroup),         ts_test(command_keeps_forking),  ts_test(an_older_child_is_spared),
+        ts_test(forking_command_loses_its_lock),       ts_test(refuses_without_proc),   ts_test(host_is_crowded),
+        ts_test(a_pause_within_the_lease_is_no_expiry)};
 
     if (argc == 4 && strcmp(argv[1], "job") == 0)
         _exit(job(argv[2], (int)strtol(argv[3], NULL, 10)));
