@@ -72,6 +72,91 @@ static void drift_before_an_answer_is_read_is_no_step(void **state)
     }
 }
 
+/* ---- The list of steps, against one without a limit (R6) ---- */
+
+enum { MOST_STEPS = 200 };
+
+struct all_steps {
+    rli_instant at[MOST_STEPS];
+    rli_span size[MOST_STEPS];
+    int count;
+};
+
+static rli_span exact_sum(const struct all_steps *all, rli_instant since)
+{
+    rli_span sum = 0;
+
+    for (int i = 0; i < all->count; i++)
+        sum += all->at[i] >= since ? all->size[i] : 0;
+    return sum;
+}
+
+static rli_span exact_grace_left(const struct all_steps *all, const struct rli_terms *terms, rli_span life, rli_instant now)
+{
+    rli_span sum = 0;
+
+    for (int i = all->count - 1; i >= 0; i--) {
+        sum += all->size[i];
+        if (sum > rli_drift(terms, life) / 2)
+            return rli_grace_left(&(struct rli_memory){.at = all->at[i]}, terms, life, now);
+    }
+    return 0;
+}
+
+/* Of any order of magnitude below 2^bits ms. */
+static rli_span random_span(uint64_t *seed, unsigned bits)
+{
+    uint64_t limit = UINT64_C(1) << random_of(seed) % (bits + 1);
+
+    return (rli_span)(random_of(seed) % limit) * MS;
+}
+
+static void merged_steps_are_never_less_careful(void **state)
+{
+    int refusals = 0, questions = 0;
+    (void)state;
+    for (uint64_t world = 1; world <= 200; world++) {
+        struct rli_terms terms = terms_of(1);
+        struct rli_steps steps = {0};
+        struct all_steps all = {0};
+        rli_instant now = T0;
+        uint64_t seed = world;
+
+        terms.longest = world % 4 ? 0 : random_span(&seed, 26);
+        while (all.count < MOST_STEPS) {
+            all.at[all.count] = now += random_span(&seed, 24);
+            all.size[all.count] = 2 * MS + random_span(&seed, (unsigned)(world % 16));
+            rli_steps_add(&steps, all.size[all.count++], now);
+
+            rli_instant since = all.at[random_of(&seed) % (uint64_t)all.count], later = now + random_span(&seed, 24);
+            rli_span life = 10 * MS + random_span(&seed, 30), needed = exact_grace_left(&all, &terms, life, later);
+            if (rli_steps_since(&steps, since) < exact_sum(&all, since) || rli_steps_since(&steps, T0) != exact_sum(&all, T0) ||
+                rli_step_grace_left(&steps, &terms, life, later) < needed)
+                fail_msg("seed %d, step %d", (int)world, all.count);
+            refusals += needed > 0;
+            questions++;
+        }
+    }
+    assert_in_range(refusals, questions / 50, questions - questions / 50);
+}
+
+/* A year of 25 ms every five minutes. Within each of these ttls, their sum may be ignored. */
+static void regular_small_steps_never_start_a_grace_period(void **state)
+{
+    static const rli_span ttls[] = {10000 * MS, 600000 * MS, 3600000 * MS, 86400000 * MS};
+    const struct rli_terms terms = terms_of(1);
+    struct rli_steps steps = {0};
+    (void)state;
+    for (int i = 0; i < 365 * 288; i++) {
+        rli_instant now = T0 + i * (300000 * MS);
+
+        rli_steps_add(&steps, 25 * MS, now);
+        for (size_t k = 0; k < sizeof ttls / sizeof *ttls; k++)
+            if (rli_step_grace_left(&steps, &terms, ttls[k], now))
+                fail_msg("a ttl of %lld s is refused in hour %d", (long long)(ttls[k] / MS / 1000), i / 12);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -79,6 +164,8 @@ int main(void)
         cmocka_unit_test(a_pause_is_no_step),
         cmocka_unit_test(a_rate_adds_up),
         cmocka_unit_test(drift_before_an_answer_is_read_is_no_step),
+        cmocka_unit_test(merged_steps_are_never_less_careful),
+        cmocka_unit_test(regular_small_steps_never_start_a_grace_period),
     };
     return cmocka_run_group_tests_name("skew", tests, NULL, NULL);
 }
