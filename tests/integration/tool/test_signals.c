@@ -340,6 +340,106 @@ static void ctrl_c_just_before_a_later_term(void **state)
     ts_equal(counted(&terminal), 1);
 }
 
+/* ---- Processes that the command leaves ------------------------------------------------------------------------------------------ */
+
+/* The command starts a process that counts the stop signal, USR1, and exits with 3 after `last_words`. */
+#define LEAVING(command, last_words)                                                                                               \
+    TOOL, command, "-v", "--status-fd", "1", "--leftover", "wait", "-s", "USR1", "-g", "100ms", "leaves", "env", "TREE=leaves",    \
+        "sh", "-c", "trap '' INT TERM; \"$@\" & eval \"$0\"; exit 3", (last_words), COUNT(SIGUSR1)
+
+static void await_leftover(struct tool *tool)
+{
+    await_text(tool, "ready");
+    await_text(tool, "the command exited and left processes running");
+}
+
+/* Lets it exit once the tool has acted on its signals. Returns how the tool ended. */
+static int end_leftover(struct tool *tool)
+{
+    ts_check(ts_eventually(SOON, has_taken_its_signals, &tool->child.pid), "signals stay pending");
+    ts_sleep_ms(300); /* A fault has time to show, and the stop timeout would be over. */
+    ts_check(ts_exists(server, "rl:leaves"), "released while a process is left");
+    ts_equal(signal_tree("leaves", SIGRTMAX), 1);
+    await_text(tool, "ended "); /* all output has been read */
+    int end = end_of(tool);
+    ts_check(!ts_exists(server, "rl:leaves"), "not released");
+    return end;
+}
+
+static void a_stop_reaches_leftovers(void **state)
+{
+    const int stops[] = {SIGTERM, SIGINT, SIGQUIT};
+
+    (void)state;
+    for (int i = 0; i < 6; i++) {
+        struct tool job = start_job(LEAVING(i % 2 ? "elect" : "run", ""));
+
+        await_leftover(&job);
+        send_and_await(&job, stops[i / 2], "got 1");
+        ts_equal(end_leftover(&job), -stops[i / 2]);
+    }
+}
+
+static void a_second_stop_kills_leftovers(void **state)
+{
+    (void)state;
+    struct tool job = start_job(LEAVING("run", ""));
+
+    await_leftover(&job);
+    for (int64_t end = ts_mono_ms() + SOON; count_tree("leaves"); ts_sleep_ms(700)) {
+        ts_check(!ts_is_past(end), "it runs on");
+        kill(job.child.pid, SIGTERM);
+    }
+    await_text(&job, "a second signal has started the stop timeout");
+    ts_equal(end_of(&job), -SIGTERM);
+}
+
+static void only_the_second_ctrl_c_is_passed_to_leftovers(void **state)
+{
+    (void)state;
+    for (int presses = 1; presses <= 2; presses++) {
+        struct tool terminal = start_on_terminal(LEAVING("run", ""));
+
+        await_leftover(&terminal);
+        ts_equal(write(terminal.child.in, "\x03", 1), 1);
+        await_text(&terminal, "^C");
+        if (presses == 2) {
+            ts_check(ts_eventually(SOON, has_taken_its_signals, &terminal.child.pid), "the signal stays pending");
+            ts_sleep_ms(600); /* A second TERM would now start the stop timeout. */
+            ts_equal(write(terminal.child.in, "\x03", 1), 1);
+            await_text(&terminal, "got 1");
+        }
+        ts_equal(end_leftover(&terminal), -SIGINT);
+        ts_check(presses == 2 || !strstr(terminal.text, "got 1"), "%s", terminal.text);
+    }
+}
+
+static void other_signals_stop_no_leftovers(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        struct tool job = start_job(LEAVING(i ? "elect" : "run", ""));
+
+        await_leftover(&job);
+        kill(job.child.pid, SIGHUP);
+        kill(job.child.pid, SIGUSR1);
+        ts_equal(end_leftover(&job), 3);
+        ts_check(!strstr(job.text, "got 1"), "%s", job.text);
+    }
+}
+
+/* The command stops the front, which leads its group. So the signal is read only after the command's end. */
+static void a_parting_signal_stops_no_leftovers(void **state)
+{
+    (void)state;
+    struct tool job = start_job(LEAVING("run", "kill -STOP $(cut -d ' ' -f 5 /proc/$$/stat); kill 0"));
+
+    await_leftover(&job);
+    kill(job.child.pid, SIGCONT);
+    ts_equal(end_leftover(&job), 3);
+    ts_check(!strstr(job.text, "got 1"), "%s", job.text);
+}
+
 /* ---- Hangups and reloads -------------------------------------------------------------------------------------------------------- */
 
 static void a_hangup_reaches_the_command(void **state)
@@ -460,6 +560,11 @@ int main(int argc, char **argv)
                                        ts_test(a_hangup_reaches_the_command),
                                        ts_test(a_hangup_ends_a_standby),
                                        ts_test(a_stop_survives_a_burst),
+                                       ts_test(a_stop_reaches_leftovers),
+                                       ts_test(a_second_stop_kills_leftovers),
+                                       ts_test(only_the_second_ctrl_c_is_passed_to_leftovers),
+                                       ts_test(other_signals_stop_no_leftovers),
+                                       ts_test(a_parting_signal_stops_no_leftovers),
                                        ts_test(ctrl_c_just_before_a_later_term),
                                        ts_test(a_standby_may_win_before_the_terminal_goes),
                                        ts_test(the_terminal_may_go_after_the_signal)};
