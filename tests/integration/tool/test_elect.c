@@ -164,7 +164,96 @@ static void shows_who_leads(void **state)
     ts_equal(end_of(&observer), -SIGTERM);
 }
 
+/* Returns how many lines the tool writes when its command leaves a daemon. The daemon must live on, and the status is the command's. */
+static int lines_about_a_daemon(const char *command, const char *option)
+{
+    const char *script = "TREE=daemon sh -c 'sleep 600 >/dev/null 2>&1 &'; exit 3";
+    int lines = 0;
+
+    output_of((const char *[]){TOOL, command, option, "daemon", "sh", "-c", script, NULL});
+    ts_equal(output_end, 3);
+    for (int64_t end = ts_mono_ms() + SOON; !signal_tree("daemon", SIGKILL); ts_sleep_ms(2)) /* It may be in its exec. */
+        ts_check(!ts_is_past(end), "the daemon is gone");
+    await_no_tree("daemon");
+    for (const char *at = output; *at; at++)
+        lines += *at == '\n';
+    return lines;
+}
+
+static void warns_of_a_daemon(void **state)
+{
+    (void)state;
+    ts_equal(lines_about_a_daemon("elect", "--ttl=15s"), 1);
+    ts_check(strstr(output, "warning") && strstr(output, "--leftover wait"), "%s", output);
+    ts_equal(lines_about_a_daemon("elect", "--leftover=leave"), 0);
+    ts_equal(lines_about_a_daemon("elect", "-q"), 0);
+    ts_equal(lines_about_a_daemon("run", "--ttl=15s"), 0);
+    says("", "elect", "daemon", "sh", "-c", "true & wait");
+}
+
+/* Starts an observer with these lines as its config file. */
+#define start_observer(config, ...)                                                                                                \
+    start_program("bash", "-c", "exec \"$0\" elect --observe --config <(echo \"$1\") \"${@:2}\"", TOOL, (config), __VA_ARGS__)
+
+static void check_first_line(struct tool observer, const char *start)
+{
+    await_text(&observer, "\n");
+    ts_check(strncmp(observer.text, start, strlen(start)) == 0, "%s", observer.text);
+    kill(observer.child.pid, SIGTERM);
+    ts_equal(end_of(&observer), -SIGTERM);
+}
+
+static void an_observer_accepts_the_candidates_settings(void **state)
+{
+    static const struct {
+        const char *config, *ttl;
+    } rows[] = {{"max_ttl_ms = 10000", "10s"},     {"max_ttl_ms = 6000", "6s"},
+                {"node_timeout_ms = 1950", "10s"}, {"node_timeout_ms = 2000", "15s"},
+                {"node_timeout_ms = 5000", "30s"}, {"max_ttl_ms = 16000\nlock_delay_ms = 2000", "6s"}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        output_of((const char *[]){"bash", "-c", "\"$0\" elect --config <(echo \"$1\") -t $2 fits true", TOOL, rows[i].config,
+                                   rows[i].ttl, NULL});
+        ts_check(output_end == 0, "%s: the candidate ends with %d: %s", rows[i].config, output_end, output);
+        struct tool observer = start_observer(rows[i].config, "-t", rows[i].ttl, "fits");
+        await_text(&observer, "vacant\n");
+        kill(observer.child.pid, SIGTERM);
+        ts_equal(end_of(&observer), -SIGTERM);
+    }
+    struct tool observer = start_observer("max_ttl_ms = 10000", "fits");
+    await_text(&observer, "--ttl");
+    ts_equal(end_of(&observer), 64);
+}
+
+/* Released scripts may pass a ttl that candidates could not use, or whose node timeout is too short for the observer's link. */
+static void an_observer_accepts_any_ttl_beside_the_default(void **state)
+{
+    ts_proxy *proxy = ts_proxy_to(server);
+
+    (void)state;
+    check_first_line(start_observer("max_ttl_ms = 20000", "-t", "60s", "any"), "vacant");
+    check_first_line(start_observer("", "--node-timeout", "1500ms", "-t", "2s", "any"), "vacant");
+    ts_proxy_delay(proxy, TS_DOWN, 250);
+    check_first_line(start_observer("node_timeout_ms = 1900", "--urls", ts_proxy_url(proxy), "-t", "2s", "any"), "vacant");
+}
+
+/* The server lost its data 20 s ago, so a leader with a lease of 10 minutes may still work. */
+static void an_observer_waits_for_the_candidates_lease(void **state)
+{
+    ts_server *own = ts_server_start_with(&(ts_server_options){.own_clock = true});
+    const char *url = ts_server_url(own);
+
+    (void)state;
+    ts_equal(run_tool("run", "--urls", url, "--trust=strict", "-n", "long", "true"), 75);
+    ts_server_step(own, 20000);
+    check_first_line(start_observer("trust = strict", "--urls", url, "long"), "vacant");
+    check_first_line(start_observer("trust = strict", "--urls", url, "-t", "10m", "long"), "unknown");
+}
+
 TOOL_MAIN(5, "elect", ts_test(ends_with_the_command), ts_test(another_stands_by), ts_test(stands_again_after_a_loss),
           ts_test(ends_after_a_loss), ts_test(stops_before_its_term_ends), ts_test(told_before_a_loss), ts_test(shows_who_leads),
           ts_test(a_later_term_is_like_the_first), ts_test(the_config_file_sets_the_node_timeout),
-          ts_test(a_loss_is_logged_before_the_next_term))
+          ts_test(a_loss_is_logged_before_the_next_term), ts_test(warns_of_a_daemon),
+          ts_test(an_observer_accepts_the_candidates_settings), ts_test(an_observer_accepts_any_ttl_beside_the_default),
+          ts_test(an_observer_waits_for_the_candidates_lease))
