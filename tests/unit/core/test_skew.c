@@ -111,6 +111,27 @@ static rli_span random_span(uint64_t *seed, unsigned bits)
     return (rli_span)(random_of(seed) % limit) * MS;
 }
 
+/* A short ttl depends on the newest steps, so old ones must not crowd those out. */
+static void the_newest_steps_are_never_merged(void **state)
+{
+    (void)state;
+    for (uint64_t world = 1; world <= 200; world++) {
+        struct rli_steps steps = {0};
+        struct all_steps all = {0};
+        rli_instant now = T0;
+        uint64_t seed = world;
+
+        while (all.count < MOST_STEPS) {
+            all.at[all.count] = now += MS + random_span(&seed, 24);
+            all.size[all.count] = 2 * MS + random_span(&seed, 16);
+            rli_steps_add(&steps, all.size[all.count++], now);
+            for (int i = all.count > 7 ? all.count - 7 : 0; i < all.count; i++)
+                if (rli_steps_since(&steps, all.at[i]) != exact_sum(&all, all.at[i]))
+                    fail_msg("seed %d, step %d", (int)world, all.count);
+        }
+    }
+}
+
 static void merged_steps_are_never_less_careful(void **state)
 {
     int refusals = 0, questions = 0;
@@ -143,17 +164,21 @@ static void merged_steps_are_never_less_careful(void **state)
 /* A year of 25 ms every five minutes. Within each of these ttls, their sum may be ignored. */
 static void regular_small_steps_never_start_a_grace_period(void **state)
 {
-    static const rli_span ttls[] = {10000 * MS, 600000 * MS, 3600000 * MS, 86400000 * MS};
-    const struct rli_terms terms = terms_of(1);
+    static const struct {
+        int64_t ttl_s, max_ttl_s;
+    } rows[] = {{10, 0}, {600, 0}, {3600, 0}, {86400, 0}, {15, 300}, {30, 600}};
+    struct rli_terms terms = terms_of(1);
     struct rli_steps steps = {0};
     (void)state;
     for (int i = 0; i < 365 * 288; i++) {
         rli_instant now = T0 + i * (300000 * MS);
 
         rli_steps_add(&steps, 25 * MS, now);
-        for (size_t k = 0; k < sizeof ttls / sizeof *ttls; k++)
-            if (rli_step_grace_left(&steps, &terms, ttls[k], now))
-                fail_msg("a ttl of %lld s is refused in hour %d", (long long)(ttls[k] / MS / 1000), i / 12);
+        for (size_t k = 0; k < sizeof rows / sizeof *rows; k++) {
+            terms.longest = rows[k].max_ttl_s * 1000 * MS;
+            if (rli_step_grace_left(&steps, &terms, rows[k].ttl_s * 1000 * MS, now))
+                fail_msg("a ttl of %d s is refused in hour %d", (int)rows[k].ttl_s, i / 12);
+        }
     }
 }
 
@@ -164,6 +189,7 @@ int main(void)
         cmocka_unit_test(a_pause_is_no_step),
         cmocka_unit_test(a_rate_adds_up),
         cmocka_unit_test(drift_before_an_answer_is_read_is_no_step),
+        cmocka_unit_test(the_newest_steps_are_never_merged),
         cmocka_unit_test(merged_steps_are_never_less_careful),
         cmocka_unit_test(regular_small_steps_never_start_a_grace_period),
     };
