@@ -124,6 +124,17 @@ void must_be_refused(rl_client *client, const char *name, int64_t ttl_ms, int64_
     ts_check(rc == RL_BUSY || rc == RL_E_NO_QUORUM, "%s: %s", name, rl_strstatus(rc));
 }
 
+rl_stats_node_values node_stats_of(rl_client *client)
+{
+    rl_stats_node_values values = {.size = sizeof values};
+    rl_stats *stats = NULL;
+    ts_equal(rl_stats_new(&stats), RL_OK);
+    ts_equal(rl_client_stats(client, stats), RL_OK);
+    ts_equal(rl_stats_node(stats, 0, &values), RL_OK);
+    rl_stats_free(stats);
+    return values;
+}
+
 uint64_t renewals_of(rl_client *client)
 {
     rl_stats_values values = {.size = sizeof values};

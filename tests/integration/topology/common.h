@@ -7,6 +7,8 @@
 
 #include "deployment.h"
 
+#include <redlatch_stats.h>
+
 /* A case runs once for each topology in its flags, as sentinel_NAME and cluster_NAME. */
 enum { SENTINEL = 1, CLUSTER = 2, BOTH = SENTINEL | CLUSTER, QUICK = 4 };
 struct topology_case {
@@ -51,7 +53,8 @@ void cycle(rl_client *client, const char *name, int64_t ttl_ms);
 /* Fails the test if the client gets the lock within wait_ms. */
 void must_be_refused(rl_client *client, const char *name, int64_t ttl_ms, int64_t wait_ms);
 
-uint64_t renewals_of(rl_client *client); /* successful ones */
+rl_stats_node_values node_stats_of(rl_client *client); /* of its first URL */
+uint64_t renewals_of(rl_client *client);               /* successful ones */
 /* The key of the one canary with the default prefix that a server has. */
 void find_canary(ts_server *server, char ret_key[64]);
 void *shared_memory(size_t size); /* zeroed; shared with children; never freed */

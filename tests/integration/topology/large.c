@@ -60,7 +60,8 @@ static int64_t thread_time_us(void)
     return time.tv_sec * 1000000 + time.tv_nsec / 1000;
 }
 
-/* The least processor time that a lock takes after an idle second, when it needs a poll. */
+/* The least processor time per poll that a lock takes after an idle second. It needs one poll, or more if a busy machine makes
+ * that outlast its validity. */
 static int64_t poll_cost_us(int shards, int unserved)
 {
     struct scripted_cluster *cluster = start_scripted(shards, unserved);
@@ -69,10 +70,13 @@ static int64_t poll_cost_us(int shards, int unserved)
     int64_t least = INT64_MAX;
     for (int round = 0; round < 5; round++) {
         ts_sleep_ms(round > 0 ? 1100 : 0);
+        uint64_t polls_before = node_stats_of(client).polls;
         int64_t start = thread_time_us();
         ts_equal(rl_release(taken(client, "{b}x", LONG)), RL_OK);
         int64_t took = thread_time_us() - start;
-        least = round > 1 && took < least ? took : least;
+        int64_t polls = (int64_t)(node_stats_of(client).polls - polls_before);
+        ts_check(polls > 0, "the lock needed no poll");
+        least = round > 1 && took / polls < least ? took / polls : least;
     }
     rl_client_free(client);
     stop_scripted(cluster);

@@ -429,17 +429,6 @@ static void replica_and_one_source_fail(bool cluster)
     rl_client_free(client);
 }
 
-static bool counts_as_up(rl_client *client)
-{
-    rl_stats_node_values values = {.size = sizeof values};
-    rl_stats *stats = NULL;
-    ts_equal(rl_stats_new(&stats), RL_OK);
-    ts_equal(rl_client_stats(client, stats), RL_OK);
-    ts_equal(rl_stats_node(stats, 0, &values), RL_OK);
-    rl_stats_free(stats);
-    return values.up;
-}
-
 /* The client never uses the stalled shard again, so only its polls can tell that the shard is back. */
 static void stall_of_a_shard_is_forgotten(bool cluster)
 {
@@ -449,11 +438,11 @@ static void stall_of_a_shard_is_forgotten(bool cluster)
     cycle(client, "{b}x", LONG);
     ts_server_pause(source_at(d, 2));
     must_be_refused(client, "{a}x", LONG, 0);
-    for (int64_t end = ts_mono_ms() + 1000; ts_mono_ms() < end || counts_as_up(client); ts_sleep_ms(20)) {
+    for (int64_t end = ts_mono_ms() + 1000; ts_mono_ms() < end || node_stats_of(client).up; ts_sleep_ms(20)) {
         cycle(client, "{b}x", LONG);
     }
     ts_server_resume(source_at(d, 2));
-    for (int64_t end = ts_mono_ms() + SOON; !counts_as_up(client); ts_sleep_ms(20)) {
+    for (int64_t end = ts_mono_ms() + SOON; !node_stats_of(client).up; ts_sleep_ms(20)) {
         ts_check(!ts_is_past(end), "the cluster still counts as down");
         cycle(client, "{b}x", LONG);
     }
