@@ -274,7 +274,7 @@ static void over_tls(void **state)
     cluster(.replicas = 1, .tls_cert = cert, .tls_key = key, .tls_ca = ca, .args = saving);
     check_outcome(run_hook("ExecStop", primary, ts_member_of(d, primary)->url, "") == 0);
     start_again(primary);
-    check_outcome(run_hook("ExecStartPost", primary, ts_member_of(d, primary)->url, "") == 0);
+    check_outcome(run_hook("ExecStartPost", primary, ts_member_of(d, primary)->url, "--node-timeout 5s") == 0);
     ts_deployment_recover(d);
     begin();
     ts_failover(d, primary);
