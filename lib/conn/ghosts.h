@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* ghosts.h - connections that were lost with a creating request unanswered: the server may still come to it. The next connection first
- * ends them there, by CLIENT KILL (S3.4). */
+/* ghosts.h - connections that were lost with a creating request or a fenced write unanswered: the server may still come to it. The next
+ * connection first ends them there, by CLIENT KILL (S3.4). */
 #ifndef RLI_GHOSTS_H
 #define RLI_GHOSTS_H
 

@@ -168,6 +168,7 @@ static inline struct rli_round *new_round(rl_lock *lock, enum rli_kind kind, rli
     round->kind = kind;
     round->request = (struct rli_request){.owner = round,
                                           .creates = rli_creates(kind),
+                                          .stores = kind == RLI_STORE,
                                           .cleans = kind == RLI_RELEASE,
                                           .sent = RLI_GONE,
                                           .deadline = rli_add(fake.now, deadline)};

@@ -59,6 +59,36 @@ static void nothing_is_sent_a_third_time(void **state)
     end();
 }
 
+/* S3.4, however the connection ends. */
+static void a_lost_fenced_write_is_killed_over_tcp(void **state)
+{
+    (void)state;
+    for (int over_tcp = 0; over_tcp < 2; over_tcp++)
+        for (int way = 0; way < 4; way++) {
+            begin_ready();
+            if (!over_tcp)
+                strcpy(alone.node.conn.self.address, "/run/a:1/redis.sock:0");
+            ask(RLI_EXTEND, "a", 250 * MS);
+            ask(RLI_STORE, "b", 250 * MS);
+            while (next_command(&alone.node, fake.now))
+                ;
+            receive(":1\r\n");
+            if (way == 0)
+                stream_ends();
+            else if (way == 1)
+                rli_node_reopen(&alone.node, fake.now);
+            else if (way == 2)
+                rli_node_give_up_silent(&alone.node, fake.now);
+            else
+                receive("!\r\n");
+            ask(RLI_EXTEND, "c", 250 * MS);
+            connect_as(8);
+            assert_int_equal(strcmp(next_command(&alone.node, fake.now), KILL("7")) == 0, over_tcp);
+            forget_log();
+            end();
+        }
+}
+
 /* What is sent again stands before what the loss of the others brought about, and that before what comes later. */
 static void release_of_what_was_lost(struct rli_round *round)
 {
@@ -796,6 +826,7 @@ int main(void)
         cmocka_unit_test(an_idle_connection_that_ends_is_no_failure),
         cmocka_unit_test(a_connection_that_answered_nothing_is_useless),
         cmocka_unit_test(the_second_connection_may_fail_too),
+        cmocka_unit_test(a_lost_fenced_write_is_killed_over_tcp),
         cmocka_unit_test(kill_then_owed_then_waiting),
         cmocka_unit_test(the_kill_does_not_depend_on_the_new_id),
         cmocka_unit_test(kill_is_repeated_until_answered),

@@ -4,7 +4,7 @@
  *
  *   each request is answered or lost, once, and by its own answer (S3.5); a creating request is written at most once, any other at most
  *   twice; the node always knows when it will look up next, and that is never in the past; and the server comes to no
- *   request on a connection before those are ended there on which a creating request went unanswered (S3.4). */
+ *   request on a connection before those are ended there on which a creating request or a fenced write went unanswered (S3.4). */
 #include "../node_alone.h"
 
 enum { RUNS = 2500, STEPS = 150, MOST_LOCKS = 400, PIPE = 64 * 1024 };
@@ -29,6 +29,8 @@ static struct {
     int to_kill_count;
     int killed[16], killed_count; /* on this connection */
     bool creating_lost;           /* in the call that just ended */
+
+    const struct rli_request *store; /* the last fenced write that is unanswered */
 } w;
 
 static uint64_t draw(uint64_t n)
@@ -288,7 +290,7 @@ static void check_node(void)
     }
 }
 
-/* Calls into the node, and keeps book of the connections lost with a creating request unanswered. */
+/* Calls into the node, and keeps book of the connections lost with a creating request or a fenced write unanswered. */
 static void happen(void (*event)(void))
 {
     bool was_ready = alone.node.state == RLI_NODE_READY;
@@ -296,11 +298,14 @@ static void happen(void (*event)(void))
     uint32_t kills = alone.node.ghosts.lost_count;
 
     w.creating_lost = false;
+    w.store = NULL;
+    for (const struct rli_request *r = alone.node.owed.first; r; r = r->next)
+        w.store = r->stores ? r : w.store;
     event();
     forget_log();
     if (was_ready && kills && !alone.node.ghosts.lost_count)
         w.to_kill_count = 0;
-    if (was_ready && w.creating_lost && alone.node.state != RLI_NODE_READY && id) {
+    if (was_ready && (w.creating_lost || w.store) && alone.node.state != RLI_NODE_READY && id) {
         if (w.to_kill_count == RLI_MAX_LOST)
             memmove(w.to_kill, w.to_kill + 1, --w.to_kill_count * sizeof *w.to_kill);
         w.to_kill[w.to_kill_count].id = (int)id;
@@ -374,6 +379,8 @@ static void everything_settles(void)
 /* S3.5: the log is not kept here; each answer names its request. */
 static void check_answer(const struct rli_request *request, const struct rli_reply *answer)
 {
+    if (request == w.store)
+        w.store = NULL;
     check(round_of(request)->kind == RLI_INFO ||
           (answer->type == RLI_INTEGER && answer->integer == atoi(name_of(round_of(request)))));
 }
