@@ -22,7 +22,7 @@ LIB = Path(__file__).resolve().parents[2] / "lib"
 TOOL = LIB.parent / "tools/redlatch"
 
 TOOL_FOLDERS = ["terminal", "common", "inspect", "run", "bench", "maintenance", "main.c"]
-PRIVATE_CALLS = {"api/stop_margin.h"}  # headers of lib/ that any part of the tool may include
+PRIVATE_CALLS = {"api/private.h"}  # headers of lib/ that any part of the tool may include
 
 CORE = ["os", "core", "proto", "env", "conn", "topology", "lock", "engine", "io", "api"]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The command line tool: a user of the public API like any other, but for the private calls in maintenance/entry.h and api/stop_margin.h.
+# The command line tool: a user of the public API like any other, but for the private calls in maintenance/entry.h and api/private.h.
 
 # The installed tool finds its library relative to itself, so it needs no LD_LIBRARY_PATH, which cron does not set.
 tool_rpath = ''
