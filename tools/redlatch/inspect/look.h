@@ -33,6 +33,19 @@ rl_node_result look_server(const struct look *look, size_t i);
 /* Returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
 int64_t look_grantable_ms(const struct look *look);
 
+/* A server's grace period for one request. */
+struct grace {
+    int64_t left_ms;   /* -1 = there is none */
+    int64_t length_ms; /* with the lock delay and the allowance for drift; 0 = not known */
+};
+
+/* Of the grace periods that have refused an attempt, the one that ends last. */
+struct grace grace_longest(const rl_report *attempt);
+
+/* The time until a quorum is out of its grace periods, or longest.left_ms if that cannot be told. It takes an inspection, because
+ * an attempt ends before all servers have answered. */
+int64_t grace_wait_ms(struct grace longest, const rl_report *inspection);
+
 /* Is a grace period that has run for so long worth reporting? */
 bool grace_is_recent(int64_t elapsed_ms);
 

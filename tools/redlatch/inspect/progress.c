@@ -30,7 +30,7 @@ static struct {
     struct attempt {
         int status; /* RL_OK = none is known */
         struct holder holder;
-        int64_t grace_end;
+        int64_t grace_end, grace_length_ms;
     } last;
     int stop; /* an eventfd */
     pthread_t thread;
@@ -80,7 +80,8 @@ static void describe(rl_report *report, char words[WORDS_SIZE])
     int rc = minority_is_down(&servers) && last.status
                  ? last.status
                  : look_at(progress.client, progress.name, strlen(progress.name), report, &look);
-    int64_t grace_ms = last.grace_end - now_ms();
+    struct grace grace = {last.grace_end - now_ms(), last.grace_length_ms};
+    int64_t grace_ms = look.report ? grace_wait_ms(grace, look.report) : grace.left_ms;
 
     if (rc < 0)
         snprintf(words, WORDS_SIZE, "too few servers are answering");
@@ -152,7 +153,7 @@ void progress_start(rl_client *client, const char *name, const struct holder *ho
     progress.name = name;
     progress.first = *holder;
     progress.since = now_ms();
-    progress_update(RL_OK, holder, holder->forgotten ? holder->left_ms : -1);
+    progress_update(RL_OK, holder, (struct grace){.left_ms = holder->forgotten ? holder->left_ms : -1});
     progress.stop = eventfd(0, EFD_CLOEXEC);
     if (progress.stop < 0)
         return;
@@ -164,10 +165,10 @@ void progress_start(rl_client *client, const char *name, const struct holder *ho
         close(progress.stop);
 }
 
-void progress_update(int status, const struct holder *holder, int64_t grace_ms)
+void progress_update(int status, const struct holder *holder, struct grace grace)
 {
     pthread_mutex_lock(&progress.mutex);
-    progress.last = (struct attempt){status, *holder, now_ms() + grace_ms};
+    progress.last = (struct attempt){status, *holder, now_ms() + grace.left_ms, grace.length_ms};
     pthread_mutex_unlock(&progress.mutex);
 }
 

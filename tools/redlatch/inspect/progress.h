@@ -6,15 +6,15 @@
 #ifndef TOOL_PROGRESS_H
 #define TOOL_PROGRESS_H
 
-#include "holders.h"
+#include "look.h"
 
 #include <redlatch.h>
 
 /* Starts a thread, which uses the client and the name until progress_stop. Without a thread, the wait is silent. */
 void progress_start(rl_client *client, const char *name, const struct holder *holder);
 
-/* Tells what the last attempt came to, whom it has met, and what is left of the grace period that refused it, or -1 if none did. */
-void progress_update(int status, const struct holder *holder, int64_t grace_ms);
+/* Tells what the last attempt came to, whom it has met, and the longest grace period that refused it. */
+void progress_update(int status, const struct holder *holder, struct grace grace);
 
 /* Removes the line. It may be called without progress_start. */
 void progress_stop(void);
