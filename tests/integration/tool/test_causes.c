@@ -466,6 +466,97 @@ static void a_cluster_without_replication_ids_is_named(void **state)
     ts_hostile_stop(node);
 }
 
+/* ---- Hints, which must arrive whole ---------------------------------------------------------- */
+
+static void check_tool_hint(const char *url, const char *prefix, const char *hint)
+{
+    output_of((const char *[]){TOOL, "run", "-n", "-t", "600s", "--node-timeout=10s", "--urls", url, "--prefix", prefix, "job",
+                               "true", NULL});
+    contains(output, hint);
+    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=10s", "--urls", url, "--prefix", prefix, NULL});
+    contains(output, hint);
+}
+
+static void check_hint(const char *url, const char *hint)
+{
+    rl_options options;
+    rl_client *client = NULL;
+    rl_lock *lock;
+
+    rl_options_init(&options);
+    options.node_timeout_ms = 10000;
+    ts_check(rl_client_new(url, &options, &client, NULL) < 0 || rl_acquire(client, "job", 600000, 0, &lock) < 0, "%s works", url);
+    contains(rl_last_error(), hint);
+    rl_client_free(client);
+    check_tool_hint(url, "rl:", hint);
+}
+
+/* The longest prefix makes the longest advice. */
+static void denied_keys_suggest_the_prefix_first(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+    char prefix[RL_MAX_PREFIX + 1] = "", hint[512];
+
+    (void)state;
+    memset(prefix, 'p', RL_MAX_PREFIX);
+    ts_ok(own, "ACL SETUSER default resetkeys ~app:* ~{app:*");
+    snprintf(hint, sizeof hint, "give --prefix; otherwise ACL SETUSER <user> ~%s* ~{%s*\n", prefix, prefix);
+    check_tool_hint(ts_server_url(own), prefix, hint);
+}
+
+static void a_socket_path_leads_to_its_scheme(void **state)
+{
+    const char *hint = rl_strfault(RL_FAULT_URL_DB);
+    char dir[64], url[128];
+
+    (void)state;
+    ts_make_dir(dir, sizeof dir);
+    snprintf(url, sizeof url, "redis://%s/redis.sock", dir);
+    contains(hint, "unix:///");
+    check_hint(url, hint);
+    /* The error of a file has the smallest buffer. */
+    output_of((const char *[]){"sh", "-c", "echo \"urls = $0\" | $TOOL status --config /dev/stdin job", url, NULL});
+    contains(output, hint);
+}
+
+/* twemproxy closes the connection at the first command without a key. */
+static void a_closed_connection_suggests_the_proxy_option(void **state)
+{
+    static const ts_step closes[] = {TS_EXPECT(NULL), TS_CLOSE, TS_END};
+    ts_hostile *proxy = ts_hostile_start(closes);
+    char url[64];
+
+    (void)state;
+    snprintf(url, sizeof url, "redis://127.0.0.1:%d", ts_hostile_port(proxy));
+    contains(rl_strhint(RL_HINT_TLS_PORT), "proxy = 1");
+    check_hint(url, rl_strhint(RL_HINT_TLS_PORT));
+    ts_hostile_stop(proxy);
+}
+
+#if TS_TLS
+/* The CA file has a certificate of the server's chain, but not its root. */
+static void an_unverified_certificate_asks_for_the_root(void **state)
+{
+    char dir[64], cert[128], key[128], port[16], url[256];
+    int guard;
+
+    (void)state;
+    ts_make_dir(dir, sizeof dir);
+    make_cert(dir, "root", NULL, "root", NULL, 2);
+    make_cert(dir, "server", "root", "server", "IP:127.0.0.1", 2);
+    snprintf(cert, sizeof cert, "%s/server.crt", dir);
+    snprintf(key, sizeof key, "%s/server.key", dir);
+    snprintf(port, sizeof port, "%d", ts_port_reserve(&guard));
+    snprintf(url, sizeof url, "rediss://127.0.0.1:%s?ssl_ca_certs=%s", port, cert);
+    ts_server *own = ts_server_start(
+        (const char *[]){"--tls-port", port, "--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no", NULL});
+    contains(rl_strhint(RL_HINT_CERTIFICATE), "up to the root");
+    check_hint(url, rl_strhint(RL_HINT_CERTIFICATE));
+    ts_server_stop(own);
+    ts_port_release(guard);
+}
+#endif
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -476,6 +567,12 @@ int main(int argc, char **argv)
         ts_test(doctor_computes_the_ttl_for_a_failover),
         ts_test(a_cluster_without_replication_ids_is_named),
         ts_test(a_leader_that_must_stop_says_why),
+        ts_test(denied_keys_suggest_the_prefix_first),
+        ts_test(a_socket_path_leads_to_its_scheme),
+        ts_test(a_closed_connection_suggests_the_proxy_option),
+#if TS_TLS
+        ts_test(an_unverified_certificate_asks_for_the_root),
+#endif
     };
 
     if (access(RESOLVER, R_OK) != 0) { /* The loader would only warn, and the tool would ask the system's resolver. */
@@ -484,5 +581,5 @@ int main(int argc, char **argv)
     }
     whole_table = argc > 1 && strcmp(argv[1], "--all") == 0;
     ts_need_server();
-    return ts_run_spread((int)COUNT(tests), "causes", tests, COUNT(tests), NULL, NULL);
+    return ts_run_spread(7, "causes", tests, COUNT(tests), NULL, NULL);
 }

@@ -196,9 +196,6 @@ static void check_row(const struct row *row)
         read_log(&tool, row->message);
     ts_check(!is_refused || !expected || !has_run(), "%s has run without the lock", name);
     int status = end_of(&tool);
-    /* The job has stopped in time. But a keeper that needs over half the margin to collect it is taken for hung. */
-    if (row->fate == LOST && expected == OWN_EXIT_LOST)
-        ts_in_time(status != 79, "%s: the front has acted for the keeper, or --exit-lost was ignored", name);
     ts_check(status == expected, "%s exits with %d instead of %d: %s", name, status, expected, tool.text);
     ts_check(expected || !ts_exists(server, key), "%s is not released", name);
     await_no_tree(name);

@@ -16,6 +16,7 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/ptrace.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
@@ -312,6 +313,35 @@ static void both_processes_stopped(void **state)
     ts_equal(end_of(&tool), 79);
 }
 
+/* A timer would continue a keeper that SIGSTOP has stopped, but not one that its tracer has. */
+static int status_with_a_hung_keeper(const char *exit_lost)
+{
+    struct tool tool = start("run", "-t", "8s", "--exit-lost", exit_lost, exit_lost, "sh", "-c", "echo ready; exec sleep 600");
+    int status;
+
+    await_text(&tool, "ready");
+    pid_t keeper = child_of(tool.child.pid);
+    ts_check(keeper, "no keeper");
+    if (ptrace(PTRACE_SEIZE, keeper, NULL, NULL) != 0) {
+        kill(tool.child.pid, SIGTERM);
+        end_of(&tool);
+        skip_case("ptrace is not permitted");
+    }
+    ts_equal(ptrace(PTRACE_INTERRUPT, keeper, NULL, NULL), 0);
+    do /* The front learns of the keeper's death only after the tracer. */
+        ts_equal(waitpid(keeper, &status, 0), keeper);
+    while (WIFSTOPPED(status));
+    await_text(&tool, "is not responding");
+    return end_of(&tool);
+}
+
+static void exit_lost_applies_if_the_keeper_hangs(void **state)
+{
+    (void)state;
+    ts_equal(status_with_a_hung_keeper("0"), 0);
+    ts_equal(status_with_a_hung_keeper("child"), 79);
+}
+
 /* The keeper sleeps until the stop signal is due. The server is paused as it wakes, or a renewal could come first. */
 static void a_pause_within_the_lease_is_no_expiry(void **state)
 {
@@ -410,11 +440,17 @@ static void uses_only_a_delegated_cgroup(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        ts_test(proc_of_an_outer_namespace),           ts_test(proc_hides_the_command), ts_test(both_processes_stopped),
-        ts_test(uses_only_a_delegated_cgroup),         ts_test(command_keeps_forking),  ts_test(an_older_child_is_spared),
-        ts_test(forking_command_loses_its_lock),       ts_test(refuses_without_proc),   ts_test(host_is_crowded),
-        ts_test(a_pause_within_the_lease_is_no_expiry)};
+    const struct CMUnitTest tests[] = {ts_test(proc_of_an_outer_namespace),
+                                       ts_test(proc_hides_the_command),
+                                       ts_test(both_processes_stopped),
+                                       ts_test(uses_only_a_delegated_cgroup),
+                                       ts_test(command_keeps_forking),
+                                       ts_test(an_older_child_is_spared),
+                                       ts_test(forking_command_loses_its_lock),
+                                       ts_test(refuses_without_proc),
+                                       ts_test(host_is_crowded),
+                                       ts_test(a_pause_within_the_lease_is_no_expiry),
+                                       ts_test(exit_lost_applies_if_the_keeper_hangs)};
 
     if (argc == 4 && strcmp(argv[1], "job") == 0)
         _exit(job(argv[2], (int)strtol(argv[3], NULL, 10)));
@@ -424,6 +460,7 @@ int main(int argc, char **argv)
     ts_need_server();
     int failed = ts_run_spread(4, "kill", tests, sizeof tests / sizeof *tests, start_server, stop_server);
     if (!failed && *skipped_cases)
-        ts_skip_program("%d case(s) need root, cgroup.kill or a build without sanitizers; the others passed", *skipped_cases);
+        ts_skip_program("%d case(s) need root, ptrace, cgroup.kill or a build without sanitizers; the others passed",
+                        *skipped_cases);
     return failed;
 }
