@@ -53,9 +53,10 @@ static inline void lock_fixture_start_server(struct lock_fixture *fixture)
     if (fixture->server != 0)
         return;
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* A test that crashes leaves no server behind. */
-    execlp("redis-server", "redis-server", "--port", "0", "--unixsocket", fixture->socket, "--dir", fixture->directory, "--save",
-           "", "--logfile", "/dev/null", (char *)NULL);
-    perror("redis-server");
+    /* Redis 8 does not start with a locale that is not installed. */
+    execlp("env", "env", "LC_ALL=C", "redis-server", "--port", "0", "--unixsocket", fixture->socket, "--dir", fixture->directory,
+           "--save", "", "--logfile", "/dev/null", (char *)NULL);
+    perror("env");
     _exit(127);
 }
 
