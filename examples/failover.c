@@ -38,6 +38,11 @@ static int run(char *command)
     return status;
 }
 
+static const char *outcome(int rc)
+{
+    return rc == RL_OK || rc == RL_BUSY ? rl_strstatus(rc) : rl_last_error();
+}
+
 static int show_failover(rl_client *alice, rl_client *bob, char *kill_primary)
 {
     rl_request request;
@@ -53,7 +58,7 @@ static int show_failover(rl_client *alice, rl_client *bob, char *kill_primary)
     printf("\n1. Alice takes \"%s\" for %d seconds, and the library renews it.\n", name, TTL_MS / 1000);
     rl_lock *lock = NULL, *next = NULL;
     int rc = rl_acquire_with(alice, &request, NULL, &lock);
-    printf("   alice: rl_acquire_with -> %s, fencing token %" PRId64 "\n", rl_strstatus(rc), rl_lock_fence(lock));
+    printf("   alice: rl_acquire_with -> %s, fencing token %" PRId64 "\n", outcome(rc), rl_lock_fence(lock));
     if (rc != RL_OK) {
         return EXIT_FAILURE;
     }
@@ -63,7 +68,7 @@ static int show_failover(rl_client *alice, rl_client *bob, char *kill_primary)
     request.on_event = NULL;
     request.wait_ms = TTL_MS + 1000;
     rc = rl_acquire_with(bob, &request, NULL, &next);
-    printf("   bob:   rl_acquire_with -> %s\n", rl_strstatus(rc));
+    printf("   bob:   rl_acquire_with -> %s\n", outcome(rc));
     printf("   Alice may still work for %" PRId64 " ms: her lock is renewed on the new primary.\n", rl_lock_remaining_ms(lock));
     if (killed != 0 || rc != RL_BUSY || rl_lock_remaining_ms(lock) <= 0) {
         rl_lock_free(lock);
@@ -73,11 +78,14 @@ static int show_failover(rl_client *alice, rl_client *bob, char *kill_primary)
 
     puts("\n3. Alice releases it. Bob gets it once every lock that the new primary might have missed has expired.");
     int64_t fence = rl_lock_fence(lock);
-    printf("   alice: rl_release -> %s\n", rl_strstatus(rl_release(lock)));
+    printf("   alice: rl_release -> %s\n", outcome(rl_release(lock)));
     rc = rl_acquire_with(bob, &request, NULL, &next);
-    printf("   bob:   rl_acquire_with -> %s, fencing token %" PRId64 "\n", rl_strstatus(rc), rl_lock_fence(next));
+    printf("   bob:   rl_acquire_with -> %s, fencing token %" PRId64 "\n", outcome(rc), rl_lock_fence(next));
     int rose = rl_lock_fence(next) > fence;
-    return rc == RL_OK && rl_release(next) == RL_OK && rose ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (rc == RL_OK && (rc = rl_release(next)) != RL_OK) {
+        fprintf(stderr, "%s\n", rl_last_error());
+    }
+    return rc == RL_OK && rose ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int main(int argc, char **argv)
@@ -92,7 +100,7 @@ int main(int argc, char **argv)
     if (rl_client_new(argv[1], NULL, &alice, NULL) == RL_OK && rl_client_new(argv[1], NULL, &bob, NULL) == RL_OK) {
         status = show_failover(alice, bob, argv[2]);
     } else {
-        fprintf(stderr, "%s\n", rl_strfault(rl_find_fault(argv[1], NULL, NULL, NULL)));
+        fprintf(stderr, "%s\n", rl_last_error());
     }
     rl_client_free(alice);
     rl_client_free(bob);

@@ -41,6 +41,10 @@ static int connect_redis(const rl_endpoint *to, void *password)
 
 int main(int argc, char **argv)
 {
+    if (argc > 3 || (argc > 1 && argv[1][0] == '-')) {
+        fprintf(stderr, "usage: [REDIS_PASSWORD=...] hiredis_connect [URL[,URL...] [NAME]]\n");
+        return 2;
+    }
     const char *urls = argc > 1 ? argv[1] : "redis://127.0.0.1:6379";
     rl_client *client;
     rl_options options;

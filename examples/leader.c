@@ -58,14 +58,18 @@ static int lead(rl_election *election, int64_t term, void *user_data)
 
 int main(int argc, char **argv)
 {
+    if (argc != 3) {
+        fprintf(stderr, "usage: leader URLS NAME\n");
+        return 2;
+    }
     rl_election_options options;
     rl_election *election;
-    int rc = argc == 3 ? rl_client_new(argv[1], NULL, &client, NULL) : RL_E_INVALID;
+    int rc = rl_client_new(argv[1], NULL, &client, NULL);
 
     setvbuf(stdout, NULL, _IOLBF, 0);
     rl_election_options_init(&options); /* if the leader dies, the next leads after 15 s */
-    options.name = argv[argc - 1];
-    options.name_len = strlen(argv[argc - 1]);
+    options.name = argv[2];
+    options.name_len = strlen(argv[2]);
     if (rc == RL_OK && (rc = rl_election_new(client, &options, &election)) == RL_OK) {
         signal(SIGTERM, on_signal);
         signal(SIGINT, on_signal);
@@ -73,6 +77,6 @@ int main(int argc, char **argv)
         rl_election_free(election);
     }
     if (rc != RL_CANCELED) /* that is what rl_client_stop brings about */
-        fprintf(stderr, "usage: leader URLS NAME (%s)\n", rl_strstatus(rc));
+        fprintf(stderr, "%s\n", rl_last_error());
     return rc == RL_CANCELED ? 0 : 1; /* the client is not freed: a signal may still come */
 }

@@ -20,8 +20,12 @@ static void finish(int status, const rl_report *report, void *user_data)
     struct job *job = user_data;
     char servers[1000];
 
-    rl_report_format(report, servers, sizeof servers);
-    printf("%s: %s\n", rl_strstatus(status), servers);
+    if (status) {
+        fprintf(stderr, "%s\n", rl_last_error());
+    } else {
+        rl_report_format(report, servers, sizeof servers);
+        printf("%s: %s\n", rl_strstatus(status), servers);
+    }
     job->status = status;
     job->done = true;
 }
@@ -39,6 +43,10 @@ static void on_acquired(int status, rl_lock *lock, const rl_report *report, void
 
 int main(int argc, char **argv)
 {
+    if (argc > 3 || (argc > 1 && argv[1][0] == '-')) {
+        fprintf(stderr, "usage: poll_loop [URL[,URL...] [NAME]]\n");
+        return 2;
+    }
     const char *urls = argc > 1 ? argv[1] : "redis://127.0.0.1:6379";
     struct job job = {0};
     rl_async *async = NULL;
@@ -51,16 +59,16 @@ int main(int argc, char **argv)
     request.wait_ms = 5000;
     int rc = rl_async_open(urls, NULL, &async, NULL);
     rc = rc ? rc : rl_async_acquire(async, &request, on_acquired, &job, NULL);
-    if (rc) {
-        fprintf(stderr, "%s: %s\n", rl_strstatus(rc), rl_strfault(rl_find_fault(urls, NULL, &request, NULL)));
-    }
 
     /* Your own descriptors go beside this one. It covers the library's deadlines, so poll needs no timeout. */
-    struct pollfd ready[] = {{.fd = rl_async_fd(async), .events = POLLIN}};
+    struct pollfd ready[] = {{.fd = rc ? -1 : rl_async_fd(async), .events = POLLIN}};
     while (rc == RL_OK && !job.done) {
         if (poll(ready, 1, -1) > 0 && ready[0].revents) {
             rc = rl_async_process(async);
         }
+    }
+    if (rc) {
+        fprintf(stderr, "%s\n", rl_last_error());
     }
     rl_async_free(async);
     return rc || job.status ? 1 : 0;

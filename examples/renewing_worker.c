@@ -70,6 +70,10 @@ int main(int argc, char **argv)
 {
     const char *urls = argc > 1 ? argv[1] : "redis://127.0.0.1:6379", *name = argc > 2 ? argv[2] : "reindex";
     int parts = argc > 3 ? atoi(argv[3]) : 20;
+    if (argc > 4 || urls[0] == '-' || parts < 1) {
+        fprintf(stderr, "usage: renewing_worker [URLS [NAME [PARTS]]]\n");
+        return 2;
+    }
     rl_client *client = NULL;
     rl_report *report = NULL;
     rl_lock *lock;
@@ -82,9 +86,13 @@ int main(int argc, char **argv)
         rc = worked ? worked : released;
         summarize(client);
     }
-    char servers[1000];
-    rl_report_format(report, servers, sizeof servers);
-    printf("%s: %s\n", rl_strstatus(rc), servers);
+    if (rc) {
+        fprintf(stderr, "%s\n", rl_last_error());
+    } else {
+        char servers[1000];
+        rl_report_format(report, servers, sizeof servers);
+        printf("%s: %s\n", rl_strstatus(rc), servers);
+    }
     rl_report_free(report);
     rl_client_free(client);
     return rc ? EXIT_FAILURE : EXIT_SUCCESS;

@@ -29,10 +29,17 @@ static int work(redlatch::Lock &lock, int parts)
 /* With exceptions: value() throws a std::system_error. Whatever ends the scope releases the lock. */
 int main(int argc, char **argv)
 try {
+    int parts = argc > 3 ? std::atoi(argv[3]) : 10;
+    if (argc > 4 || (argc > 1 && argv[1][0] == '-') || parts < 1) {
+        std::fprintf(stderr, "usage: scoped [URLS [NAME [PARTS]]]\n");
+        return 2;
+    }
     auto client = redlatch::Client::open(argc > 1 ? argv[1] : "redis://127.0.0.1:6379").value();
     auto lock = client.acquire(argc > 2 ? argv[2] : "stock", 1s, 2s).value();
-    int status = work(lock, argc > 3 ? std::atoi(argv[3]) : 10);
+    int status = work(lock, parts);
     std::puts(rl_strstatus(status));
+    if (status != RL_OK && *redlatch::last_error())
+        std::fprintf(stderr, "%s\n", redlatch::last_error());
     return status == RL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 } catch (const std::exception &error) {
     std::fprintf(stderr, "%s\n", error.what());

@@ -24,8 +24,12 @@ static void finish(int status, const rl_report *report, void *user_data)
     struct job *job = user_data;
     char servers[1000];
 
-    rl_report_format(report, servers, sizeof servers);
-    printf("%s: %s\n", rl_strstatus(status), servers);
+    if (status) {
+        fprintf(stderr, "%s\n", rl_last_error());
+    } else {
+        rl_report_format(report, servers, sizeof servers);
+        printf("%s: %s\n", rl_strstatus(status), servers);
+    }
     job->status = status;
     uv_close((uv_handle_t *)&job->timer, NULL);
     uv_close((uv_handle_t *)&job->locks, NULL);
@@ -57,6 +61,10 @@ static void on_acquired(int status, rl_lock *lock, const rl_report *report, void
 
 int main(int argc, char **argv)
 {
+    if (argc > 3 || (argc > 1 && argv[1][0] == '-')) {
+        fprintf(stderr, "usage: uv_loop [URL[,URL...] [NAME]]\n");
+        return 2;
+    }
     const char *urls = argc > 1 ? argv[1] : "redis://127.0.0.1:6379";
     uv_loop_t *loop = uv_default_loop();
     struct job job = {0};
@@ -71,7 +79,7 @@ int main(int argc, char **argv)
     int rc = rl_async_open(urls, NULL, &job.async, NULL);
     rc = rc ? rc : rl_async_acquire(job.async, &request, on_acquired, &job, NULL);
     if (rc) {
-        fprintf(stderr, "%s: %s\n", rl_strstatus(rc), rl_strfault(rl_find_fault(urls, NULL, &request, NULL)));
+        fprintf(stderr, "%s\n", rl_last_error());
         rl_async_free(job.async);
         return 1;
     }

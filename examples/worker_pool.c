@@ -14,6 +14,7 @@
 static rl_client *client; /* one for all threads */
 static glob_t jobs;
 static atomic_size_t next;
+static atomic_int failed;
 
 static void on_signal(int number)
 {
@@ -35,7 +36,7 @@ static void work_on(const char *name, const rl_lock *lock)
     close(job);
 }
 
-static void *worker(void *report)
+static void *worker(void *unused)
 {
     int rc = RL_OK;
     for (size_t i; rc != RL_CANCELED && (i = atomic_fetch_add(&next, 1)) < jobs.gl_pathc;) {
@@ -46,18 +47,17 @@ static void *worker(void *report)
         request.name_len = strlen(jobs.gl_pathv[i]);
         request.ttl_ms = 10000;
         request.renew = 1; /* a job may take longer than that */
-        rc = rl_acquire_with(client, &request, report, &lock);
+        rc = rl_acquire_with(client, &request, NULL, &lock);
         if (rc == RL_OK) {
             work_on(jobs.gl_pathv[i], lock);
-            rc = rl_release_with(lock, 0, report);
+            rc = rl_release(lock);
         }
         if (rc != RL_OK && rc != RL_BUSY) {
-            char servers[1000];
-            rl_report_format(report, servers, sizeof servers);
-            fprintf(stderr, "%s: %s: %s\n", jobs.gl_pathv[i], rl_strstatus(rc), servers);
+            fprintf(stderr, "%s: %s\n", jobs.gl_pathv[i], rl_last_error());
+            if (rc != RL_CANCELED)
+                failed = 1;
         }
     }
-    rl_report_free(report);
     return NULL;
 }
 
@@ -65,15 +65,25 @@ int main(int argc, char **argv)
 {
     pthread_t threads[4];
     int started = 0;
-    rl_report *report;
-    if (argc != 3 || chdir(argv[2]) || rl_client_new(argv[1], NULL, &client, NULL))
+    if (argc != 3) {
+        fprintf(stderr, "usage: worker_pool URLS DIRECTORY\n");
         return 2;
+    }
+    if (chdir(argv[2])) {
+        perror(argv[2]);
+        return 2;
+    }
+    if (rl_client_new(argv[1], NULL, &client, NULL)) {
+        fprintf(stderr, "%s\n", rl_last_error());
+        return 2;
+    }
     signal(SIGINT, on_signal);
     glob("*.job", 0, NULL, &jobs);
-    while (started < 4 && rl_report_new(&report) == RL_OK && pthread_create(&threads[started], NULL, worker, report) == 0)
+    while (started < 4 && pthread_create(&threads[started], NULL, worker, NULL) == 0)
         started++;
     while (started > 0)
         pthread_join(threads[--started], NULL);
     signal(SIGINT, SIG_IGN); /* on_signal needs the client */
     rl_client_free(client);
+    return failed;
 }

@@ -77,7 +77,7 @@ static int work(const char *who, rl_client *client, const rl_lock *lock, long am
     if (checked) {
         int rc = rl_fenced_begin(client, account, strlen(account), lock, NULL); /* before the first read */
         if (rc) {
-            return rc == RL_LOST ? REFUSED : fail("rl_fenced_begin", rl_strstatus(rc));
+            return rc == RL_LOST ? REFUSED : fail("rl_fenced_begin", rl_last_error());
         }
     }
     long balance = redis("GET %s", account);
@@ -91,7 +91,7 @@ static int work(const char *who, rl_client *client, const rl_lock *lock, long am
         return REFUSED;
     }
     if (rc) {
-        return fail("rl_fenced_set", rl_strstatus(rc));
+        return fail("rl_fenced_set", rl_last_error());
     }
     say("  %s  writes %ld + %ld = %ld: done", who, balance, amount, balance + amount);
     return WRITTEN;
@@ -108,12 +108,12 @@ static int hold(const char *who, long amount, int checked)
     rl_lock *lock;
     int rc = rl_client_new(url, &options, &client, NULL);
     if (rc) {
-        return fail("rl_client_new", rl_strstatus(rc));
+        return fail("rl_client_new", rl_last_error());
     }
     int result = FAILED;
     rc = rl_acquire(client, "account-lock", TTL_MS, 20000, &lock);
     if (rc) {
-        fail("rl_acquire", rl_strstatus(rc));
+        fail("rl_acquire", rl_last_error());
     } else {
         result = work(who, client, lock, amount, checked);
         if (rl_release(lock) == RL_LOST) {

@@ -15,6 +15,9 @@ static void on_released(int status, const rl_report *report, void *base)
 {
     (void)report;
     result = status;
+    if (status) {
+        fprintf(stderr, "%s\n", rl_last_error());
+    }
     event_base_loopbreak((struct event_base *)base);
 }
 
@@ -40,6 +43,8 @@ static int run(struct event_base *base, rl_async *async, const char *name)
     result = rl_async_acquire(async, &request, on_acquired, base, NULL);
     if (result == RL_OK) {
         event_base_dispatch(base);
+    } else {
+        fprintf(stderr, "%s\n", rl_last_error());
     }
     return result;
 }
@@ -61,6 +66,8 @@ int main(int argc, char **argv)
     if (rc == RL_OK) {
         rc = run(base, async, argv[2]);
         rl_async_free(async);
+    } else if (base) {
+        fprintf(stderr, "%s\n", rl_last_error());
     }
     if (base) {
         event_base_free(base);

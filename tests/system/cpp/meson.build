@@ -34,5 +34,6 @@ if build_examples
     dependencies: [redlatch_dep, threads_dep],
     override_options: 'cpp_std=c++17',
   )
+  other_examples += scoped
   test('cpp example', files('example.sh'), args: scoped, suite: 'examples', timeout: 600)
 endif

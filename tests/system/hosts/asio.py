@@ -37,6 +37,11 @@ def checks(directory):
     # The sanitizer's shadow memory does not fit into every randomized address space.
     launcher = ["setarch", "-R"] if run("setarch", "-R", "true").returncode == 0 else []
     program = [*launcher, project / "workers"]
+    for arguments, text in (([], "usage: "), (["rediz://127.0.0.1"], "unknown scheme")):
+        done = run(*program, *arguments)
+        expect(done.returncode == 2 and text in done.stderr, f"with {arguments}: exit {done.returncode}: {done.stderr}")
+    yield "wrong arguments get the usage, and a bad URL its cause"
+
     with Redis() as redis:
         with redis.held_by_another("busy"):
             yield from output(*launcher, build_tokens(project), redis.url).splitlines()
