@@ -19,6 +19,8 @@ if [[ " $* " == *' --help '* || " $* " == *' -h '* ]]; then
     sed -n '3,/^set /s/^# \{0,1\}//p' bench/run.sh
     exit
 fi
+# shellcheck source=tests/support/environment.sh
+. tests/support/environment.sh
 # shellcheck source=tests/packages.sh
 . tests/packages.sh
 packages_need gcc libc6-dev pkg-config meson ninja-build libhiredis-dev libevent-dev libcmocka-dev redis-server

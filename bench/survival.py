@@ -28,6 +28,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/support"))
+import environment  # type: ignore[import]
+
+environment.isolate()
+
 SERVER = os.environ.get("RL_TEST_SERVER", "redis-server")
 PORTS = itertools.count(21000)
 FIRST_RENEWAL = 0.26  # The first renewal is due after this share of the ttl at the earliest.

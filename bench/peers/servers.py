@@ -11,11 +11,17 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import threading
 import time
 import urllib.request
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support"))
+import environment  # type: ignore[import]
+
+environment.isolate()
 
 START_SECONDS = 30
 

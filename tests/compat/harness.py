@@ -16,12 +16,15 @@ import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+import environment
 import ports
+
+environment.isolate()
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 PATIENCE_S = 60
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("REDLATCH_") and name != "RL_TEST_CASE"}
+ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "RL_TEST_CASE"}
 
 
 class Broken(Exception):

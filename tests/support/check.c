@@ -18,6 +18,38 @@
 #include <time.h>
 #include <unistd.h>
 
+/* ---- The environment ------------------------------------------------------------------------------------------------------- */
+
+static void unset_all(const char *prefix)
+{
+    for (char **entry = environ; *entry != NULL;) {
+        if (strncmp(*entry, prefix, strlen(prefix)) != 0 || strchr(*entry, '=') == NULL) {
+            entry++;
+            continue;
+        }
+        char *name = strndup(*entry, strcspn(*entry, "="));
+        if (name == NULL || unsetenv(name) != 0) {
+            abort();
+        }
+        free(name);
+        entry = environ;
+    }
+}
+
+/* What environment.sh does for scripts. A test program that runs below another one, as the tool's command, keeps what it is given. */
+__attribute__((constructor)) static void isolate(void)
+{
+    if (getenv("RL_TEST_NESTED") != NULL) {
+        return;
+    }
+    unset_all("REDLATCH_");
+    unset_all("REDISCLI_");
+    unset_all("VALKEYCLI_");
+    unsetenv("LANGUAGE");
+    setenv("LC_ALL", "C.UTF-8", 1);
+    setenv("RL_TEST_NESTED", "1", 1);
+}
+
 /* ---- Failing --------------------------------------------------------------------------------------------------------------- */
 
 void ts_fail_at(const char *file, int line, const char *format, ...)
