@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* lite_client.c - a program written against the lite edition of 1.0. It uses every function and option.
  *
- * usage: lite_client URLS hold|turn NAME     prints the status and the fencing token; "turn" also extends and releases */
+ * usage: lite_client URLS hold|turn NAME [FENCE-NODE]
+ * Prints the status and the fencing token; "turn" also extends and releases. */
 #include "redlatch_lite.h"
 
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { TTL_MS = 600000 };
@@ -23,10 +25,10 @@ int main(int argc, char **argv)
     options.retry_min_ms = options.retry_max_ms = options.min_validity_ms = 10;
     options.max_ttl_ms = 0;
     options.drift_ppm = 10000;
-    options.fence = RL_FENCE_QUORUM;
-    options.fence_node = 0;
+    options.fence = argc > 4 ? RL_FENCE_NODE : RL_FENCE_QUORUM;
+    options.fence_node = argc > 4 ? (uint32_t)strtoul(argv[4], NULL, 10) : 0;
     options.trust = RL_TRUST_AUTO;
-    if (argc != 4 || rl_client_new(argv[1], &options, &client, &error_at) != RL_OK)
+    if (argc < 4 || rl_client_new(argv[1], &options, &client, &error_at) != RL_OK)
         return 2;
     int status = rl_acquire(client, argv[3], TTL_MS, 0, &lock);
     long long fence = status == RL_OK && rl_lock_remaining_ms(lock) > 0 ? rl_lock_fence(lock) : 0;

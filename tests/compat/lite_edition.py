@@ -5,7 +5,7 @@ import itertools
 import types
 
 from data import BUSY, HOUR_US, OK, fence_of_a_turn, put_counters_ahead
-from harness import HERE, Servers, expect, expect_equal, output
+from harness import HERE, Servers, ask, eventually, expect, expect_equal, output
 from programs import constants_keep_their_values
 
 
@@ -48,4 +48,28 @@ def lite_shares_its_data(old, new):
             expect_equal([full.client(servers.urls, "hold", holder.name)[0] for full in (old, new)], [BUSY] * 2, "the full clients")
 
 
-CHECKS = [lite_programs_run, lite_shares_its_data]
+def lite_with_another_fence_node(old, new):
+    """The release's clients designate the first server, and a new lite client the second. Each counter is ahead in turn."""
+    old.require("1.0", "lite edition")
+    with Servers(3) as servers:
+        old_lite, new_lite = (build(servers.directory / each.name, HERE / "lite_client.c", each, each) for each in (old, new))
+
+        def lite(client, fence_node):
+            eventually(lambda: servers.command("EXISTS", "rl:job") == ["0"] * 3, "the last release")
+            status, fence, text = output(client, servers.urls, "turn", "job", fence_node).split(maxsplit=2)
+            expect_equal(status, OK, f"lite of {client.name}: {text}")
+            return int(fence)
+
+        def full():
+            return int(old.tool_output(servers, "run", "--fence", "node", "job", "--", "printenv", "REDLATCH_FENCE"))
+
+        eventually(lambda: full() and servers.command("EXISTS", "rl:redlatch-designated:fence") == ["1"] * 3, "the record")
+        fences = [lite(old_lite, 0)]
+        for path in servers.sockets:
+            fences.append(fences[-1] + HOUR_US)
+            expect_equal(ask(path, "SET", "{rl:job}:fence", fences[-1]), "OK", "setting a counter")
+            fences += [lite(new_lite, 1), lite(old_lite, 0), lite(new_lite, 1), full()]
+        expect_equal(fences, sorted(set(fences)), "the tokens")
+
+
+CHECKS = [lite_programs_run, lite_shares_its_data, lite_with_another_fence_node]
