@@ -47,6 +47,10 @@ void scenario_growth(struct bench *bench);
 void scenario_overload(struct bench *bench);
 void scenario_trust(struct bench *bench);
 
+/* In cycle.c: a cycle of a lite client, and the end of a variant whose client is a raw_blocking or a raw_majority. */
+long lite_cycle(void *client);
+void raw_variant_free(const struct variant *variant);
+
 /* The part of the scenario "trust" that counts, on one server. */
 void count_calls_of_trust(struct report *report, struct nodes *nodes);
 

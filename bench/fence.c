@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* fence.c - locks that come with a fencing token: on one server against raw hiredis with the same scripts and against locks without;
- * on five against locks without, by the scripts they run, and at a round trip of 1 ms. */
+ * on five against locks without, by the scripts they run, and at a round trip of 1 ms. Tokens from a designated server are
+ * measured in both editions, against a raw client that sends INCR. */
 #include "bench.h"
 #include "calls.h"
 #include "raw.h"
 #include "relay.h"
+
+#include "../tests/support/lite.h"
 
 enum { COUNTED = 500, WARM_UP = 50 };
 
@@ -90,6 +93,71 @@ static void five_near(struct bench *bench)
     nodes_close(&nodes);
 }
 
+/* It has a prefix of its own, so that it records no designated server for an application on the servers of --urls. */
+static rl_client *designating_client(const struct nodes *nodes)
+{
+    char prefix[32];
+    rl_options options;
+    rl_options_init(&options);
+    snprintf(prefix, sizeof prefix, "rl:bench-%d:", nodes->count); /* clients that share a canary must have the same servers */
+    options.prefix = prefix;
+    options.fence = RL_FENCE_NODE;
+    return client_or_die(nodes->urls, &options);
+}
+
+static struct variant raw_with_incr(const struct nodes *nodes, const char *counter_key)
+{
+    static const char name[] = "raw with INCR";
+    if (nodes->count == 1) {
+        raw_blocking *blocking = raw_blocking_new(nodes->at, RAW_KEY);
+        raw_blocking_increment(blocking, counter_key);
+        return (struct variant){.name = name, .step = raw_blocking_cycle, .arg = blocking};
+    }
+    raw_majority *majority = raw_majority_new(nodes->at, nodes->count, RAW_KEY, true);
+    raw_majority_increment(majority, counter_key);
+    return (struct variant){.name = name, .step = raw_majority_cycle, .arg = majority};
+}
+
+static void designated_server(struct bench *bench, int count)
+{
+    static const char counter_key[] = "rl:bench-incr";
+    const char *servers = count == 1 ? "server" : "servers";
+    struct report *report = &bench->report;
+    struct nodes nodes;
+    if (!bench_open(bench, "fence", &nodes, count, OVER_TCP))
+        return;
+    struct our_cycle ours = {designating_client(&nodes), "it", 0}; /* its key is as long as RAW_KEY */
+    struct rl_lite_client *lite = ts_lite_client(nodes.urls, (struct ts_lite_options){.fence = RL_FENCE_NODE});
+    enum { RAW, OURS, LITE };
+    struct comparison comparison = {
+        .scenario = "fence",
+        .count = lite ? 3 : 2,
+        .variants = {[RAW] = raw_with_incr(&nodes, counter_key),
+                     [OURS] = {.name = "ours, fence node", .step = our_cycle, .arg = &ours},
+                     [LITE] = {.name = "lite, fence node", .step = lite_cycle, .arg = lite}},
+    };
+    snprintf(comparison.label, sizeof comparison.label, "designated, N=%d, TCP", count);
+    measure(&comparison, &bench->effort);
+    report_comparison(report, &comparison);
+    struct spread ratio = time_ratio(&comparison, OURS, RAW);
+    report_ratio(report, &comparison, "ours, fence node / raw with INCR", ratio);
+    report_goal(report, "P3", AT_MOST, 1.30, NO_GATE, ratio.median, "designated counter, N=%d: ratio to raw with INCR", count);
+    report_caption(report, "%d %s, designated counter: cycle time / raw with INCR", count, servers);
+    if (lite) {
+        ratio = time_ratio(&comparison, LITE, RAW);
+        report_ratio(report, &comparison, "lite, fence node / raw with INCR", ratio);
+        report_summary(report, ratio.median, "lite, %d %s, designated counter: cycle time / raw with INCR", count, servers);
+    } else { /* It refuses some URLs. */
+        report_skip(report, "fence, lite", rl_lite_last_error());
+    }
+    raw_variant_free(&comparison.variants[RAW]);
+    freeReplyObject(redisCommand(nodes.control[0], "DEL %s", counter_key));
+    comparison_free(&comparison);
+    rl_lite_client_free(lite);
+    rl_client_free(ours.client);
+    nodes_close(&nodes);
+}
+
 /* A release is a script or the server's own compare-and-delete. */
 static int64_t count_grants_and_releases(struct nodes *nodes)
 {
@@ -151,10 +219,14 @@ static void five_servers(struct bench *bench)
 
 void scenario_fence(struct bench *bench)
 {
-    if (wanted(bench, 1))
+    if (wanted(bench, 1)) {
         one_server(bench);
-    if (wanted(bench, 5))
+        designated_server(bench, 1);
+    }
+    if (wanted(bench, 5)) {
         five_near(bench);
+        designated_server(bench, 5);
+    }
     if (wanted(bench, 5) && !bench->headline)
         five_servers(bench);
 }

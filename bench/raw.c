@@ -123,6 +123,11 @@ static bool is_fence(const redisReply *reply)
     return reply->type == REDIS_REPLY_INTEGER && reply->integer > 1;
 }
 
+static bool is_integer(const redisReply *reply)
+{
+    return reply->type == REDIS_REPLY_INTEGER;
+}
+
 static bool is_time(const redisReply *reply)
 {
     return reply->type == REDIS_REPLY_ARRAY;
@@ -171,7 +176,7 @@ struct raw_blocking {
     redisContext *context;
     char sha[SHA_LENGTH + 1];
     char queue[QUEUE_ROOM];
-    struct command acquire, release, ping;
+    struct command acquire, increment, release, ping;
     struct check check;
     bool (*granted)(const redisReply *reply);
 };
@@ -227,6 +232,11 @@ void raw_blocking_native(raw_blocking *raw, const char *name)
     raw->release = native_command(name, raw->acquire.argv[1]);
 }
 
+void raw_blocking_increment(raw_blocking *raw, const char *counter_key)
+{
+    raw->increment = command_of(2, (const char *const[]){"INCR", counter_key});
+}
+
 static void acquire_and_check(raw_blocking *raw)
 {
     static bool (*const expected[])(const redisReply *) = {is_ok, is_time, is_canary};
@@ -247,6 +257,8 @@ long raw_blocking_cycle(void *arg)
         acquire_and_check(raw);
     else
         blocking_call(raw->context, &raw->acquire, raw->granted);
+    if (raw->increment.argc)
+        blocking_call(raw->context, &raw->increment, is_integer);
     blocking_call(raw->context, &raw->release, is_one);
     return 1;
 }
@@ -272,7 +284,7 @@ struct raw_majority {
     bool wait;
     char sha[SHA_LENGTH + 1];
     char queue[QUEUE_ROOM];
-    struct command acquire, release;
+    struct command acquire, increment, release;
     struct check check;
     struct raw_node nodes[RAW_MAX_NODES];
 };
@@ -305,7 +317,12 @@ void raw_majority_native(raw_majority *raw, const char *name)
     raw->release = native_command(name, raw->acquire.argv[1]);
 }
 
-static void send_to_all(raw_majority *raw, struct command *command)
+void raw_majority_increment(raw_majority *raw, const char *counter_key)
+{
+    raw->increment = command_of(2, (const char *const[]){"INCR", counter_key});
+}
+
+static void send_to_first(raw_majority *raw, int count, struct command *command)
 {
     bool checks = command == &raw->acquire && raw->check.length;
     char *bytes;
@@ -316,7 +333,7 @@ static void send_to_all(raw_majority *raw, struct command *command)
         memcpy(bytes + length, raw->check.bytes, raw->check.length);
         length += (long long)raw->check.length;
     }
-    for (int i = 0; i < raw->count; i++) {
+    for (int i = 0; i < count; i++) {
         /* A few hundred bytes to a server that reads: a socket's buffer takes them whole. */
         if (send(raw->nodes[i].fd, bytes, (size_t)length, MSG_NOSIGNAL) != length)
             die("raw client: short write");
@@ -350,17 +367,18 @@ static int take_replies(struct raw_node *node, bool (*expected)(const redisReply
     return grants;
 }
 
-static void call_majority(raw_majority *raw, struct command *command, bool (*expected)(const redisReply *reply))
+/* Asks the first `count` servers, and waits for a majority of them. */
+static void call_majority(raw_majority *raw, int count, struct command *command, bool (*expected)(const redisReply *reply))
 {
     struct pollfd wanted[RAW_MAX_NODES];
     int grants = 0;
-    send_to_all(raw, command);
-    for (int i = 0; i < raw->count; i++)
+    send_to_first(raw, count, command);
+    for (int i = 0; i < count; i++)
         wanted[i] = (struct pollfd){raw->nodes[i].fd, POLLIN, 0};
-    while (grants < raw->count / 2 + 1) {
-        if (poll(wanted, (nfds_t)raw->count, WAIT_MS) <= 0)
+    while (grants < count / 2 + 1) {
+        if (poll(wanted, (nfds_t)count, WAIT_MS) <= 0)
             die("raw client: no majority");
-        for (int i = 0; i < raw->count; i++) {
+        for (int i = 0; i < count; i++) {
             if (!wanted[i].revents)
                 continue;
             grants += take_replies(&raw->nodes[i], expected);
@@ -373,11 +391,13 @@ static void call_majority(raw_majority *raw, struct command *command, bool (*exp
 long raw_majority_cycle(void *arg)
 {
     raw_majority *raw = arg;
-    call_majority(raw, &raw->acquire, raw->check.length ? is_canary : is_ok);
+    call_majority(raw, raw->count, &raw->acquire, raw->check.length ? is_canary : is_ok);
+    if (raw->increment.argc)
+        call_majority(raw, 1, &raw->increment, is_integer);
     if (raw->wait)
-        call_majority(raw, &raw->release, is_one);
+        call_majority(raw, raw->count, &raw->release, is_one);
     else
-        send_to_all(raw, &raw->release);
+        send_to_first(raw, raw->count, &raw->release);
     return 1;
 }
 

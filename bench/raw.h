@@ -6,7 +6,7 @@
  *
  * A client that "mimics" sends what the library does with its default options instead: TIME and GET of the canary behind each SET,
  * and the release script that looks at the queue. The canary must exist. A "native" client releases with the server's own
- * compare-and-delete instead of a script.
+ * compare-and-delete instead of a script. A client that "increments" gets a fencing token after the SET, by INCR on its first server.
  */
 #ifndef BENCH_RAW_H
 #define BENCH_RAW_H
@@ -30,6 +30,7 @@ void raw_blocking_free(raw_blocking *raw);
 long raw_blocking_cycle(void *raw);
 void raw_blocking_mimic(raw_blocking *raw, const char *canary_key);
 void raw_blocking_native(raw_blocking *raw, const char *name);
+void raw_blocking_increment(raw_blocking *raw, const char *counter_key);
 long raw_blocking_ping(void *raw);
 
 /* The same over TLS, by OpenSSL on the socket. `plain` is the port of the same server without: the script is loaded there. */
@@ -46,6 +47,7 @@ typedef struct raw_majority raw_majority;
 raw_majority *raw_majority_new(const struct address *at, int count, const char *key, bool wait);
 void raw_majority_mimic(raw_majority *raw);
 void raw_majority_native(raw_majority *raw, const char *name);
+void raw_majority_increment(raw_majority *raw, const char *counter_key);
 void raw_majority_free(raw_majority *raw);
 long raw_majority_cycle(void *raw);
 
