@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Carries out the manual's numbered steps for servers, beside a leader, a rival and a key of the application.
+"""Carries out the manual's numbered steps for servers, beside clients that must not come to harm.
 
 usage: procedures.py TOOL
 
@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "compat"))
-from harness import ROOT, SERVER, ask, background, eventually, expect, expect_equal, is_up, ports
+from harness import ROOT, SERVER, ask, background, eventually, expect, expect_equal, is_up, ports, run
 
 TTL_S = 15  # the default of elect
 
@@ -115,6 +115,75 @@ def replace_a_server(stack):
     expect_equal(ask(new.socket, "APPEND", "customer", "!"), "5", "a write after the next restart")
 
 
+class Designation:
+    """Three servers, of which the first issues the tokens. Its counter of "job" is ahead, as if its clock were."""
+
+    def __init__(self, stack):
+        self.servers, self.fence_node, self.last = [Server(stack) for _ in range(3)], 0, {}
+        eventually(self.is_recorded, "the record")
+        expect_equal(ask(self.servers[0].socket, "SET", "{rl:job}:fence", time.time_ns() // 1000 + 5_000_000), "OK", "SET")
+        self.take("job")
+
+    def is_recorded(self):
+        self.take("other")
+        return all(ask(each.socket, "EXISTS", "rl:redlatch-designated:fence") == "1" for each in self.servers)
+
+    def take(self, name, status=0):
+        config = self.servers[0].home / "client.conf"
+        urls = ",".join(f"unix://{each.socket}" for each in self.servers)
+        config.write_text(f"urls = {urls}\nfence = node\nfence_node = {self.fence_node}\nnode_timeout_ms = 5000\n")
+        wait = ["-n"] if status else ["-w", "60s"]
+        done = run(sys.argv[1], "run", "--config", config, *wait, name, "--", "printenv", "REDLATCH_FENCE")
+        expect_equal(done.returncode, status, f"taking {name} ({done.stderr})")
+        if status == 0:
+            expect(int(done.stdout) > self.last.get(name, 0), f"the token of {name} has not risen")
+            self.last[name] = int(done.stdout)
+
+    def clock_has_passed(self):
+        seconds, microseconds = map(int, ask(self.servers[self.fence_node].socket, "TIME").split())
+        return seconds * 1_000_000 + microseconds > self.last["job"]
+
+    def move(self):
+        alive = [each for each in self.servers if each.process.poll() is None]
+        for step in steps("fencing.md", "Designating another server"):
+            if "`fence_node`" in step:
+                self.fence_node = 1
+                self.take("other", 0 if alive == self.servers else 69)
+            if "`TIME`" in step:
+                eventually(self.clock_has_passed, "the clock")
+            for command in re.findall(r"`(DEL .*?)`", step):
+                for each in alive:
+                    expect_equal(ask(each.socket, *command.split()), "1", command)
+        self.take("job")
+
+
+def designate_another_server(stack):
+    designation = Designation(stack)
+    designation.move()
+    designation.servers[0].kill()
+    designation.take("job")
+
+
+def designate_another_after_a_crash(stack):
+    designation = Designation(stack)
+    designation.servers[0].kill()
+    designation.move()
+
+
+def replace_the_designated_server(stack):
+    """The new one has another address. It must issue tokens alone, or clients would need every server."""
+    designation = Designation(stack)
+    designation.servers[0].kill()
+    designation.servers[0] = Server(stack)
+    eventually(designation.clock_has_passed, "the clock")
+    designation.take("job")
+    expect_equal([ask(each.socket, "EXISTS", "{rl:job}:fence") for each in designation.servers], ["1", "0", "0"], "the counters")
+
+
+CASES = [turn_on_persistence, replace_a_server]
+CASES += [designate_another_server, designate_another_after_a_crash, replace_the_designated_server]
+
+
 def run_case(case):
     with contextlib.ExitStack() as stack:
         case(stack)
@@ -122,7 +191,7 @@ def run_case(case):
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        futures = {case.__name__: pool.submit(run_case, case) for case in (turn_on_persistence, replace_a_server)}
+        futures = {case.__name__: pool.submit(run_case, case) for case in CASES}
     for name, future in futures.items():
         print(f"[  FAILED  ] {name}: {future.exception()!r}" if future.exception() else f"ok: {name}")
     sys.exit(any(future.exception() for future in futures.values()))
