@@ -225,7 +225,7 @@ static void the_second_connection_may_fail_too(void **state)
 
 /* ---- The old connection is ended on the server first (S3.4) --------------------------------------------------------------------------- */
 
-/* ... if a creating request was unanswered on it; then what is owed, then what waits. */
+/* ... if a creating request or a fenced write was unanswered on it; then what is owed, then what waits. */
 static void kill_then_owed_then_waiting(void **state)
 {
     (void)state;
@@ -238,7 +238,7 @@ static void kill_then_owed_then_waiting(void **state)
         ask(RLI_SET, "c", 250 * MS);
         pass(20 * MS);
         connect_as(8);
-        if (kind == RLI_SET || kind == RLI_TOP_UP || kind == RLI_GRANT)
+        if (kind == RLI_SET || kind == RLI_TOP_UP || kind == RLI_GRANT || kind == RLI_STORE)
             expect_sent(KILL("7"), RELEASE("b"), SET("c"));
         else
             expect_sent(RELEASE("b"), SET("c"));
