@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT */
+/* acquire_state.h - the state of an acquisition, which the parts listed in acquire.c share. */
+#ifndef RLI_ACQUIRE_STATE_H
+#define RLI_ACQUIRE_STATE_H
+
+#include "core/duplicates.h"
+#include "core/permits.h"
+#include "core/split_vote.h"
+#include "core/waiter_state.h"
+
+/* What an acquisition needs for its next request to be sent (FC2). */
+struct rli_admission {
+    enum rli_next_request { RLI_NEXT_ATTEMPT, RLI_NEXT_ENTRY, RLI_NEXT_LOOK, RLI_NEXT_DUE_LOOK } request; /* while BACKLOGGED */
+    uint32_t nodes;   /* the servers that it goes to */
+    uint32_t skipped; /* The caller notes the servers that an attempt skips although their release still has time (FC3). */
+    const struct rli_input *input; /* during a step, which has the state of the connections */
+};
+
+enum rli_acquire_state {
+    RLI_ACQUIRE_NEW,
+    RLI_ACQUIRE_CONNECTING, /* A new client reads from every server, to learn which of them keeps the queue (SG5). */
+    RLI_ACQUIRE_PLACING,    /* A request for a queue entry is under way. Repeating it is how a waiter looks at the lock. */
+    RLI_ACQUIRE_QUEUED,     /* The entry waits for a message or for its next check. A timer always runs (S4.4). */
+    RLI_ACQUIRE_LINED_UP,   /* Another waiter of this client has the entry, and calls us when it is done. */
+    RLI_ACQUIRE_VOTING,     /* An attempt is under way. */
+    RLI_ACQUIRE_CLEANING,   /* A failed attempt was released (S3.1), and the replies are awaited. */
+    RLI_ACQUIRE_SLEEPING,   /* The backoff runs. */
+    RLI_ACQUIRE_BACKLOGGED, /* Before VOTING or PLACING, the request waits until its connections have room (FC2). */
+    RLI_ACQUIRE_DONE
+};
+
+struct rli_acquire {
+    /* The caller sets these before RLI_START, and of each struct the members that say so. */
+    const struct rli_terms *terms;
+    rli_span ttl;
+    rli_span wait; /* 0 for a try-lock, or RLI_NEVER */
+    bool fail_fast;
+    struct rli_permits permits;
+    struct rli_attempt attempt; /* `e`, `fencing` and `budget` */
+    struct rli_backoff backoff;
+    struct rli_lock_waiter waiter;
+    struct rli_duplicates duplicates;
+
+    /* The machine sets these. */
+    enum rli_acquire_state state;
+    int verdict; /* of the last attempt that ran to its end, or RLI_UNDECIDED */
+    struct rli_admission admission;
+    struct rli_split_vote split;
+    rli_instant last_start; /* no attempt starts later */
+    rli_instant wake;
+    uint32_t to_clean; /* servers whose answers to the cleanup are awaited */
+    uint32_t repeated; /* servers for whose dead connection or changed canary an attempt was repeated already */
+    bool cut_short;    /* the current attempt did not run to its end, so it does not change the verdict */
+};
+
+#endif
