@@ -129,7 +129,8 @@ RLI_COLD bool rli_client_holds(const struct rli_client *client, const rl_lock *w
 
 /* Is it closed, and nobody left who could use its memory? Then rli_client_free frees it: outside the mutex, which goes with it. */
 bool rli_client_unused(const struct rli_client *client);
-RLI_COLD void rli_client_free(struct rli_client *client); /* the block that begins with it, too */
+RLI_COLD void rli_client_destroy(struct rli_client *client); /* frees what it points to */
+RLI_COLD void rli_client_free(struct rli_client *client);    /* the block that begins with it, too */
 
 /* Checks a URL list as rli_client_init does, without reading any file. Returns RL_OK, RL_E_INVALID with the fault, or RL_E_NO_MEMORY. */
 int rli_client_check_urls(const char *list, struct rli_fault *ret_fault);

@@ -4,6 +4,7 @@ redlatch_sources += files(
   'blocking.c',
   'break.c',
   'client.c',
+  'client_config.c',
   'credentials.c',
   'descriptor.c',
   'held.c',
@@ -11,5 +12,6 @@ redlatch_sources += files(
   'loss_cause.c',
   'lost.c',
   'report.c',
+  'report_text.c',
   'status.c',
 )
