@@ -616,7 +616,7 @@ static bool proves(rli_instant asked, rli_span ahead)
     const struct rli_trusted *trust = &node_of(0)->trust;
     struct rli_proof proof = {fake.now + trust->skew.low + ahead, trust->canary.text, trust->canary.length};
 
-    return rli_node_proves(node_of(0), &proof, asked, TTL * MS);
+    return rli_node_check_proof(node_of(0), &proof, asked, TTL * MS);
 }
 
 static void a_script_tells_of_a_step(void **state)
