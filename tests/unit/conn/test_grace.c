@@ -143,6 +143,31 @@ static void a_flushed_server_grants_nothing(void **state)
     end();
 }
 
+/* A server that answers with an error has lost nothing by that. If it has lost its data meanwhile, that counts once. */
+static void only_another_canary_counts_as_a_loss(void **state)
+{
+    static const char *const errors[] = {"-BUSY Redis is busy running a script\r\n", "-LOADING Redis is loading the dataset\r\n"};
+    enum { NOTHING, FLUSH, EMPTY_RESTART, RESTART, EVENTS };
+    (void)state;
+    for (size_t error = 0; error < sizeof errors / sizeof *errors; error++)
+        for (int event = NOTHING; event < EVENTS; event++) {
+            begin_known(1);
+            if (event == FLUSH)
+                lose_keys(&net.servers[0]);
+            else if (event != NOTHING)
+                restart(0, event == EMPTY_RESTART);
+            net.servers[0].says = net.servers[0].says_of_canary = errors[error];
+            for (int i = 0; i < 5; i++)
+                assert_int_not_equal(try_now("a"), RL_OK);
+            net.servers[0].says = net.servers[0].says_of_canary = NULL;
+            struct rli_op *op = start_acquire("b", TTL, 60000);
+            pass(2 * MS * GRACE);
+            assert_int_equal(take(op, NULL), RL_OK);
+            assert_int_equal(node_of(0)->counts->losses, event != NOTHING);
+            end();
+        }
+}
+
 /* Q5. GET first would not see it. */
 static void it_is_flushed_behind_the_set(void **state)
 {
@@ -769,6 +794,7 @@ int main(void)
         cmocka_unit_test(two_clients_find_them_new),
         cmocka_unit_test(a_short_lived_client_tells_of_a_loss),
         cmocka_unit_test(a_flushed_server_grants_nothing),
+        cmocka_unit_test(only_another_canary_counts_as_a_loss),
         cmocka_unit_test(it_is_flushed_behind_the_set),
         cmocka_unit_test(a_restarted_server_grants_nothing),
         cmocka_unit_test(the_grace_is_for_the_longest),
