@@ -67,7 +67,7 @@ static void a_lost_fenced_write_is_killed_over_tcp(void **state)
         for (int way = 0; way < 4; way++) {
             begin_ready();
             if (!over_tcp)
-                strcpy(alone.node.conn.self.address, "/run/a:1/redis.sock:0");
+                strcpy(alone.node.conn.self.address, way ? "/run/a:1/redis.sock:0" : "/run/cut/short:");
             ask(RLI_EXTEND, "a", 250 * MS);
             ask(RLI_STORE, "b", 250 * MS);
             while (next_command(&alone.node, fake.now))
