@@ -2,20 +2,20 @@
 /* waiter_state.h - an acquisition's entry in the lock's queue, which is kept on one server.
  *
  * A release reserves the lock there for the first waiter, and tells it "go". That starts the waiter's turn, in which it makes
- * attempts on all servers. Only rli_waiter_set_state changes the state.
+ * attempts on all servers. A single server can also grant a mutex without a turn. Only rli_waiter_set_state changes the state.
  *
  *                           +--> YIELDING --+
  *   NO_ENTRY --> QUEUED ----+--> BARGING ---+--> QUEUED
  *                           +--> ADMITTED -----> PREEMPTED --> QUEUED        Every state also leads to NO_ENTRY.
  *
- *   NO_ENTRY   The servers know nothing of this waiter. Entered by rli_waiter_leave, and when the request for an entry wins the lock.
+ *   NO_ENTRY   There is none, or it is being removed. Entered by rli_waiter_leave, and when the request for an entry wins the lock.
  *   QUEUED     An entry was asked for, on entry.node. In this and all later states it must be removed when the wait ends (S4.8).
  *              Entered by send_entry in next_request.c. The following states are entered in queue_events.c.
  *   YIELDING   Our turn has come, but the lock is left free for clients outside the queue, until entry.check_at (S4.14). Nothing
  *              is reserved, and "go" is ignored. Entered by on_go.
  *   BARGING    The first waiter makes an attempt out of turn and keeps its entry, because the queue's server may have a stale key
  *              (S4.13). Entered by barge.
- *   ADMITTED   It is our turn: the lock is reserved for us on entry.node. Failed attempts keep that reservation, until turn.until.
+ *   ADMITTED   It is our turn: the lock is reserved for us on entry.node. Failed attempts can keep that reservation until turn.until.
  *              Entered by start_turn; it never leads straight back to QUEUED.
  *   PREEMPTED  Somebody else has the key that was reserved for us, so no release would wake us. Entered by
  *              rli_acquire_note_cleanup_reply. */
@@ -54,7 +54,7 @@ struct rli_lock_waiter {
         bool direct;          /* A release may set the key to our token, without a request of ours (S4.12). */
         bool multi;           /* The lock has several names. */
         bool shared;          /* It is a read lock or a permit, which the queue can only reserve. */
-        bool needs_turn;      /* Every attempt needs a turn, even without a wait (SG5). */
+        bool needs_turn;      /* The acquisition asks for a turn first, even without a wait (SG5). */
         bool connects_first;  /* Too few servers are connected to know which of them keeps the queue. */
         bool reports;         /* The caller wants to hear every check_ms that it still waits. */
     } settings;
@@ -74,7 +74,7 @@ struct rli_lock_waiter {
         rli_instant avoided_until;
     } servers;
 
-    /* The entry, in every state but NO_ENTRY. */
+    /* The entry, in every state but NO_ENTRY. `node` stays valid after leaving. */
     struct {
         uint32_t node;
         bool polls;            /* The server cannot wake us. */
@@ -87,9 +87,9 @@ struct rli_lock_waiter {
         rli_instant confirmed; /* The last request that found us waiting was sent then. It dates a hand-over (S4.12). */
     } entry;
 
-    /* The current turn, while ADMITTED. */
+    /* The current turn, while ADMITTED. `wasted` outlives it. */
     struct {
-        rli_instant until;       /* The turn is given up then. */
+        rli_instant until;       /* An attempt that fails from then on ends the turn. */
         rli_instant rival_since; /* The rival has been in the way since then. */
         uint32_t retries;        /* So many attempts against this rival followed a "go" at once. */
         uint32_t vacant;         /* These servers had no holder after our last attempt. */
