@@ -254,6 +254,10 @@ static void bench_leaves_the_record_alone(void **state)
     run_bench("--fence-node=1", 1);
     ts_equal(ts_servers_holding(&servers, RECORD), 0);
 
+    start_three(0, "fence = node\nfence_node = 1\n");
+    expect_status(75, "bench", "--drill", "--duration=3s"); /* No failover has come. */
+    ts_equal(ts_servers_holding(&servers, RECORD), 0);
+
     start_three(0, "");
     expect_status(0, "lock", "--fence-node=0", "-t", "5m", "held");
     ts_check(ts_exists(servers.at[0], RECORD), "the application has left no record");
