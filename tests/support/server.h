@@ -57,7 +57,8 @@ void ts_server_resume(ts_server *server); /* SIGCONT; no effect on a running one
 enum { TS_PRELOAD_SIZE = 4200 };
 const char *ts_preload(const char *library, char ret[TS_PRELOAD_SIZE]);
 
-/* Puts the clock of a server with own_clock forward, or back if ms is negative; it stays so over restarts. */
+/* Puts the clock of a server with own_clock forward, or back if ms is negative; it stays so over restarts. Waits until
+ * TIME shows the step, unless the server is down or paused. */
 void ts_server_step(ts_server *server, int64_t ms);
 
 int ts_server_port(const ts_server *server);         /* 0 with a unix socket */
