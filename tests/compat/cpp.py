@@ -34,7 +34,7 @@ def tests_of(release):
 def cpp_tests_pass(old, new):
     """With the release's fixtures, and the new header and library. Of identical tests, only the latest release's runs."""
     old.require("0.2", "C++ header")
-    own, names, support = tests_of(old), [*releases.COMMITS], old.source / "tests/support"
+    own, names, support = tests_of(old), releases.selected(), old.source / "tests/support"
     expect(own, "the C++ tests of the release were not found")
     later = {text for name in names[names.index(old.name) + 1 :] for text in tests_of(releases.released(name))}
     tests = [path for text, path in own.items() if text not in later]
@@ -58,7 +58,7 @@ def cpp_tests_pass(old, new):
 
 def hidden_headers_coexist(old, new):
     """The exception to the rule of one header in a process: a program with hidden visibility, and a library of the release."""
-    if old.name != [*releases.COMMITS][-1]:
+    if old.name != releases.selected()[-1]:
         raise NotApplicable("the latest release stands for all")
     with Servers(1) as servers:
         source, library, program = (servers.directory / name for name in ("job.cpp", "libjob.so", "program"))

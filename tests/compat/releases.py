@@ -6,6 +6,7 @@ usage: releases.py VERSION      prints the prefix in which it is installed
 """
 
 import fcntl
+import os
 import re
 import shutil
 import sys
@@ -13,7 +14,16 @@ import sys
 from harness import HERE, ROOT, Broken, Version, output
 
 LINES = (HERE / "releases.txt").read_text().splitlines()
-COMMITS = dict(line.split() for line in LINES if line and not line.startswith("#"))
+ROWS = [line.split() for line in LINES if line and not line.startswith("#")]
+COMMITS = {name: commit for name, commit, _ in ROWS}
+
+
+def selected():
+    """The releases to check, oldest first."""
+    if os.environ.get("RL_TEST_RELEASES") != "formats":
+        return [*COMMITS]
+    first = {stored_format: name for name, _, stored_format in reversed(ROWS)}
+    return [name for name in COMMITS if name in first.values() or name == ROWS[-1][0]]
 
 
 def allow_new_metrics(source):

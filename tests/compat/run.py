@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: MIT
 """The compatibility gate: builds each release of releases.txt from the git history, and checks the current tree against it.
 
-RL_TEST_CASE, a name or a pattern with *, selects checks. Exit status: 0 all promises hold, 1 one is broken, 77 skipped.
+RL_TEST_CASE, a name or a pattern with *, selects checks.
+RL_TEST_RELEASES=formats takes only the first release of each stored format, and the newest release.
+Exit status: 0 all promises hold, 1 one is broken, 77 skipped.
 """
 
 import argparse
@@ -80,7 +82,7 @@ def main():
     new = Version("the new version", options.source, work / "new", work.with_name(f"{work.name}-new"))
     new.install("-Dexamples=disabled", "-Dman=disabled")
     new.build_client(work / "client-new")
-    olds = [releases.released(name) for name in releases.COMMITS]
+    olds = [releases.released(name) for name in releases.selected()]
     for old in olds:
         old.build_client(work / f"client-{old.name}")
     pairs = [(check, old) for old in olds for check in checks]
