@@ -65,7 +65,7 @@ def restart(peer: Peer) -> str:
     result = figure(peer, "restart-1")
     if not result or "skipped" in result:
         return MISSING
-    kept = "kept†" if peer["name"].startswith("redlatch") else "kept"
+    kept = "regranted to a new client†" if peer["name"].startswith("redlatch") else "kept"
     return kept if result["granted_again_s"] is None else "regranted"
 
 
