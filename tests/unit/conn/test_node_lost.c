@@ -83,7 +83,7 @@ static void a_lost_fenced_write_is_killed_over_tcp(void **state)
                 receive("!\r\n");
             ask(RLI_EXTEND, "c", 250 * MS);
             connect_as(8);
-            assert_int_equal(strcmp(next_command(&alone.node, fake.now), KILL("7")) == 0, over_tcp);
+            assert_int_equal(strstr(next_command(&alone.node, fake.now), "CLIENT KILL ID 7 ") != NULL, over_tcp);
             forget_log();
             end();
         }
