@@ -468,6 +468,11 @@ static void a_node_joins_during_the_failover(void **state)
     expect_not_skipped("may have been primary in between");
 }
 
+static bool names_replica(void *member)
+{
+    return ts_named_by(d, member, SLOT) == replica;
+}
+
 static void cluster_replica_lags(void **state)
 {
     (void)state;
@@ -476,6 +481,8 @@ static void cluster_replica_lags(void **state)
     cut_off(primary, replica);
     (void)hold("{b}late");
     ts_failover_begin(d, primary, "TAKEOVER");
+    /* While the old primary still claims the slot, the first answers to a poll can name no owner, which is another reason. */
+    ts_check(ts_eventually(SOON, names_replica, primary), "the old primary has not heard of the failover");
     expect_not_skipped("writes that the new primary lacks");
 }
 
