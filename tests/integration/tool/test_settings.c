@@ -149,8 +149,11 @@ static void try_post_start(void)
     expect_status(0, "lock", "-w", "30s", "-t", "1m", "restarted"); /* A grace period would last an hour. */
 }
 
+/* WAIT alone can count a replica that has not yet loaded its data. */
 static bool has_replica(void *primary)
 {
+    if (strcmp(ts_info(replica, "master_link_status"), "up") != 0)
+        return false;
     ts_ok(primary, "INCR writes");
     return ts_command_int(primary, "WAIT 1 100") == 1;
 }
