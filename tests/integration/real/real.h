@@ -315,6 +315,12 @@ static inline int64_t releases(ts_server *server)
     return ts_calls(server, "evalsha") + ts_calls(server, "eval");
 }
 
+/* Newer servers release a brief lock with a command of their own, instead of a script. */
+static inline int64_t lock_calls(ts_server *server)
+{
+    return ts_calls(server, "evalsha") + ts_calls(server, "delifeq") + ts_calls(server, "delex");
+}
+
 /* For a lease that is meant to run out. */
 static inline void await_expiry(const char *key)
 {

@@ -203,11 +203,6 @@ static void a_user_without_access_to_the_record_works(void **state)
         ts_command(p.at[i], "ACL DELUSER narrow");
 }
 
-static int64_t scripts_and_releases(ts_server *server)
-{
-    return ts_calls(server, "evalsha") + ts_calls(server, "delifeq") + ts_calls(server, "delex");
-}
-
 static void the_records_are_read_once_a_second(void **state)
 {
     (void)state;
@@ -215,11 +210,11 @@ static void the_records_are_read_once_a_second(void **state)
     rl_client *client = client_of("012", 0);
 
     cycle(client);
-    int64_t begun = ts_now_ms(), before = scripts_and_releases(P2);
+    int64_t begun = ts_now_ms(), before = lock_calls(P2);
     for (int i = 0; i < 50; i++)
         cycle(client);
     /* One release each, and that of the first cycle may come late. */
-    ts_between(scripts_and_releases(P2) - before, 1, 50 + 4 + 2 * ((ts_now_ms() - begun) / 1000));
+    ts_between(lock_calls(P2) - before, 1, 50 + 4 + 2 * ((ts_now_ms() - begun) / 1000));
     rl_client_free(client);
 }
 
