@@ -83,7 +83,12 @@ static void a_lost_fenced_write_is_killed_over_tcp(void **state)
                 receive("!\r\n");
             ask(RLI_EXTEND, "c", 250 * MS);
             connect_as(8);
-            assert_int_equal(strstr(next_command(&alone.node, fake.now), "CLIENT KILL ID 7 ") != NULL, over_tcp);
+            const char *command = next_command(&alone.node, fake.now);
+
+            if (over_tcp)
+                assert_string_equal(command, KILL("7"));
+            else
+                assert_null(strstr(command, "CLIENT KILL"));
             forget_log();
             end();
         }
