@@ -69,7 +69,6 @@ struct ts_hostile {
     size_t table_count;
     ts_received **received;
     size_t received_count;
-    int64_t bytes;
     char error[256];
 };
 
@@ -150,9 +149,6 @@ static read_result read_more(ts_player *player, int64_t ms)
         return READ_END;
     }
     player->in_len += (size_t)n;
-    pthread_mutex_lock(&player->hostile->lock);
-    player->hostile->bytes += n;
-    pthread_mutex_unlock(&player->hostile->lock);
     return READ_BYTES;
 }
 
@@ -729,14 +725,6 @@ ts_peer ts_hostile_peer(ts_hostile *hostile, int connection)
     ts_peer peer = connection < hostile->player_count ? hostile->players[connection]->peer : TS_PEER_NONE;
     pthread_mutex_unlock(&hostile->lock);
     return peer;
-}
-
-int64_t ts_hostile_bytes(ts_hostile *hostile)
-{
-    pthread_mutex_lock(&hostile->lock);
-    int64_t bytes = hostile->bytes;
-    pthread_mutex_unlock(&hostile->lock);
-    return bytes;
 }
 
 const char *ts_hostile_error(ts_hostile *hostile)

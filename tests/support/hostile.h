@@ -112,7 +112,6 @@ int ts_hostile_connections(ts_hostile *hostile);              /* accepted so far
 ts_peer ts_hostile_peer(ts_hostile *hostile, int connection); /* how the peer ended */
 bool ts_hostile_wait_peer(ts_hostile *hostile, int connection, ts_peer peer, int64_t ms);
 bool ts_hostile_wait_done(ts_hostile *hostile, int connection, int64_t ms); /* its script has ended */
-int64_t ts_hostile_bytes(ts_hostile *hostile);                              /* read so far, from all */
 /* The first thing that was not as the script expects it (also bytes that are no command); NULL = all well. Lives until the stop. */
 const char *ts_hostile_error(ts_hostile *hostile);
 

@@ -46,9 +46,8 @@ typedef struct ts_flow {
     bool out_ended; /* the end was written, or nobody is there to write to */
     bool blocked;   /* the last write found no room */
     ts_chunk *first, *last;
-    int64_t delay;     /* of this connection alone */
-    int64_t last_due;  /* nothing overtakes */
-    int64_t next_byte; /* trickling: not before */
+    int64_t delay;    /* of this connection alone */
+    int64_t last_due; /* nothing overtakes */
 } ts_flow;
 
 /* What is to happen to the reply of a forwarded request; or bytes that stand for a request that was not forwarded. */
@@ -106,7 +105,7 @@ struct ts_proxy {
     int listener;
     struct sockaddr_in target;
     ts_pair *conns;
-    int64_t delay[2], delay_next[2], trickle[2];
+    int64_t delay[2], delay_next[2];
     bool drop[2], ignore;
     int reset_after; /* -1 = never */
     ts_plan *faults;
@@ -226,18 +225,11 @@ static void reset_both(ts_pair *conn)
 }
 
 /* Writes some bytes of the first chunk. false = not now. */
-static bool write_bytes(ts_proxy *proxy, ts_pair *conn, int dir, int64_t now)
+static bool write_bytes(ts_pair *conn, int dir)
 {
     ts_flow *flow = &conn->flow[dir];
     ts_chunk *first = flow->first;
     size_t len = first->len - first->done;
-    if (proxy->trickle[dir] > 0) {
-        if (now < flow->next_byte) {
-            return false;
-        }
-        len = len > 1 ? 1 : len;
-        flow->next_byte = now + proxy->trickle[dir];
-    }
     ssize_t n = send(conn->fd[!dir], first->bytes + first->done, len, MSG_NOSIGNAL);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
         flow->blocked = true;
@@ -264,7 +256,7 @@ static void write_flow(ts_proxy *proxy, ts_pair *conn, int dir, int64_t now)
            !(dir == UP && conn->held)) {
         ts_act act = flow->first->act;
         if (act == ACT_BYTES) {
-            if (!write_bytes(proxy, conn, dir, now)) {
+            if (!write_bytes(conn, dir)) {
                 return;
             }
             continue;
@@ -653,14 +645,13 @@ static short wanted_events(const ts_pair *conn, int end)
 }
 
 /* When the flow wants to write next; -1 = not by itself. */
-static int64_t next_write(const ts_proxy *proxy, const ts_pair *conn, int dir)
+static int64_t next_write(const ts_pair *conn, int dir)
 {
     const ts_flow *flow = &conn->flow[dir];
     if (flow->first == NULL || flow->blocked || conn->connecting || conn->fd[!dir] < 0 || (dir == UP && conn->held)) {
         return -1;
     }
-    bool waits = proxy->trickle[dir] > 0 && flow->first->act == ACT_BYTES && flow->next_byte > flow->first->due;
-    return waits ? flow->next_byte : flow->first->due;
+    return flow->first->due;
 }
 
 /* Fills the array: the mailbox, the listener, then two for each connection. Returns how long to wait. */
@@ -682,7 +673,7 @@ static int prepare_poll(ts_proxy *proxy, size_t *ret_count)
         for (int end = CLIENT; end <= SERVER; end++) {
             short events = wanted_events(conn, end);
             *next++ = (struct pollfd){events != 0 ? conn->fd[end] : -1, events, 0};
-            int64_t at = next_write(proxy, conn, end);
+            int64_t at = next_write(conn, end);
             soonest = at >= 0 && at < soonest ? at : soonest;
         }
     }
@@ -901,19 +892,6 @@ void ts_proxy_drop(ts_proxy *proxy, ts_dir dir, bool on)
     on_thread(proxy, order_drop, &(ts_setting){dir, on});
 }
 
-static void order_trickle(ts_proxy *proxy, void *arg)
-{
-    ts_setting *set = arg;
-    for (int dir = UP; dir <= DOWN; dir++) {
-        proxy->trickle[dir] = (int)set->dir & 1 << dir ? set->value : proxy->trickle[dir];
-    }
-}
-
-void ts_proxy_trickle(ts_proxy *proxy, ts_dir dir, int64_t ms)
-{
-    on_thread(proxy, order_trickle, &(ts_setting){dir, ms});
-}
-
 static void order_ignore(ts_proxy *proxy, void *arg)
 {
     proxy->ignore = ((ts_setting *)arg)->value != 0;
@@ -977,7 +955,6 @@ static void order_clear(ts_proxy *proxy, void *arg)
     order_delay(proxy, &none);
     order_delay_next(proxy, &none);
     order_drop(proxy, &none);
-    order_trickle(proxy, &none);
     order_ignore(proxy, &none);
     order_refuse(proxy, &none);
     clear_plans(proxy);
@@ -993,53 +970,30 @@ void ts_proxy_clear(ts_proxy *proxy)
 
 static void order_reset(ts_proxy *proxy, void *arg)
 {
-    bool reset = ((ts_setting *)arg)->value != 0;
+    (void)arg;
     for (ts_pair *conn = proxy->conns; conn != NULL; conn = conn->next) {
-        close_end(conn, CLIENT, reset);
-        close_end(conn, SERVER, reset);
+        close_end(conn, CLIENT, true);
+        close_end(conn, SERVER, true);
     }
     tend_conns(proxy);
 }
 
 void ts_proxy_reset(ts_proxy *proxy)
 {
-    on_thread(proxy, order_reset, &(ts_setting){TS_BOTH, 1});
+    on_thread(proxy, order_reset, NULL);
 }
 
-void ts_proxy_close(ts_proxy *proxy)
+static void order_unhold(ts_proxy *proxy, void *arg)
 {
-    on_thread(proxy, order_reset, &(ts_setting){TS_BOTH, 0});
-}
-
-static void order_hold(ts_proxy *proxy, void *arg)
-{
+    (void)arg;
     for (ts_pair *conn = proxy->conns; conn != NULL; conn = conn->next) {
-        conn->held = ((ts_setting *)arg)->value != 0;
+        conn->held = false;
     }
-}
-
-void ts_proxy_hold(ts_proxy *proxy)
-{
-    on_thread(proxy, order_hold, &(ts_setting){TS_BOTH, 1});
 }
 
 void ts_proxy_unhold(ts_proxy *proxy)
 {
-    on_thread(proxy, order_hold, &(ts_setting){TS_BOTH, 0});
-}
-
-static void order_cut(ts_proxy *proxy, void *arg)
-{
-    (void)arg;
-    for (ts_pair *conn = proxy->conns; conn != NULL; conn = conn->next) {
-        read_end(proxy, conn, CLIENT); /* what has arrived is to be held, not lost with the reset */
-        reset_client(proxy, conn);
-    }
-}
-
-void ts_proxy_cut(ts_proxy *proxy)
-{
-    on_thread(proxy, order_cut, NULL);
+    on_thread(proxy, order_unhold, NULL);
 }
 
 /* ---- At a certain request -------------------------------------------------------------------------------------------------- */

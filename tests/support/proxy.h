@@ -32,7 +32,6 @@ void ts_proxy_delay(ts_proxy *proxy, ts_dir dir, int64_t ms); /* 0 = no longer (
 void ts_proxy_delay_next(ts_proxy *proxy, ts_dir dir, int64_t ms);
 /* Whole requests or replies vanish, and so does the end of the stream; the connections stay open. */
 void ts_proxy_drop(ts_proxy *proxy, ts_dir dir, bool on);
-void ts_proxy_trickle(ts_proxy *proxy, ts_dir dir, int64_t ms); /* one byte every ms; 0 = no longer */
 /* New connections are accepted, and nothing else: neither read nor joined to the server. Switched off, they are served. */
 void ts_proxy_ignore(ts_proxy *proxy, bool on);
 /* New connections are refused (nobody listens). Open ones go on. Switched off, the same port listens again. */
@@ -43,12 +42,6 @@ void ts_proxy_clear(ts_proxy *proxy);            /* ends all lasting conditions 
 /* ---- Now, on the open connections ------------------------------------------------------------------------------------------ */
 
 void ts_proxy_reset(ts_proxy *proxy); /* RST to both sides; what was not delivered is lost */
-void ts_proxy_close(ts_proxy *proxy); /* the same with FIN */
-/* From now on, what comes from the clients of the open connections is kept in the proxy. */
-void ts_proxy_hold(ts_proxy *proxy);
-/* RST to the clients of the open connections; what is held stays held, and their halves to the server open. (Where nothing is
- * held, what came is delivered, and then the end.) */
-void ts_proxy_cut(ts_proxy *proxy);
 /* Delivers what is held, in order. A connection whose client was cut or has closed is then ended towards the server, after its
  * replies. If the server closed it meanwhile, the bytes are lost. */
 void ts_proxy_unhold(ts_proxy *proxy);
@@ -63,7 +56,7 @@ typedef enum ts_fault {
     TS_SWALLOW_REPLY,    /* forwarded, its reply is thrown away; the connection goes on */
     TS_DELAY_REPLY,      /* forwarded; its reply, and so all later ones, come `arg` ms later */
     TS_DELAY_REQUEST,    /* forwarded `arg` ms later, and so all later ones */
-    TS_HOLD,             /* this request and all that follow on its connection are held, as by ts_proxy_hold */
+    TS_HOLD,             /* this request and all that follow on its connection are held until ts_proxy_unhold */
     TS_HOLD_AND_CUT      /* the same, and the client is reset at once */
 } ts_fault;
 

@@ -1017,27 +1017,6 @@ static void test_proxy_delays(void **state)
     ts_conn_close(conn);
 }
 
-static void test_proxy_trickles(void **state)
-{
-    (void)state;
-    ts_proxy *proxy = open_proxy();
-    ts_conn *conn = open_conn(ts_proxy_port(proxy));
-    ts_proxy_trickle(proxy, TS_DOWN, 10);
-    ts_check(ts_conn_command(conn, "PING"), "send");
-    int64_t start = ts_mono_ms();
-    char bytes[64];
-    int pieces = 0;
-    for (int got = 0; got < 7; pieces++) {
-        int n = ts_conn_read_raw(conn, 3000, bytes, sizeof bytes);
-        ts_check(n > 0, "%d", n);
-        got += n;
-    }
-    ts_took(ts_mono_ms() - start, 55, 2000 + ts_held_up_ms());
-    ts_between(pieces, 4, 7);
-    ts_proxy_trickle(proxy, TS_BOTH, 0);
-    ts_conn_close(conn);
-}
-
 static void test_proxy_drops(void **state)
 {
     (void)state;
@@ -1073,11 +1052,6 @@ static void test_proxy_resets(void **state)
     ask(conn, "PING", "PONG");
     ts_proxy_reset(proxy);
     ts_equal(outcome(conn, 3000), TS_CONN_RESET);
-    ts_conn_close(conn);
-    conn = open_conn(ts_proxy_port(proxy));
-    ask(conn, "PING", "PONG");
-    ts_proxy_close(proxy);
-    ts_equal(outcome(conn, 3000), TS_CONN_EOF);
     ts_conn_close(conn);
 
     conn = open_conn(ts_proxy_port(proxy));
@@ -1202,13 +1176,12 @@ static void test_proxy_holds(void **state)
     /* U6: hold, cut, deliver later */
     ts_conn *conn = open_conn(ts_proxy_port(proxy));
     ask(conn, "PING", "PONG");
-    ts_proxy_hold(proxy);
+    ts_proxy_fault(proxy, "SET", 0, TS_HOLD_AND_CUT, 0);
     ts_check(ts_conn_command(conn, "SET k v"), "send");
     assert_true(ts_proxy_wait_held(proxy, 10, 3000));
     ts_conn *other = open_conn(ts_proxy_port(proxy));
     ask(other, "PING", "PONG"); /* a new connection is not held */
     ts_conn_close(other);
-    ts_proxy_cut(proxy);
     ts_equal(outcome(conn, 3000), TS_CONN_RESET);
     ts_conn_close(conn);
     assert_false(ts_exists(shared, "k"));
@@ -1219,7 +1192,7 @@ static void test_proxy_holds(void **state)
     clients = 1;
     assert_true(ts_eventually(3000, has_clients, &clients));
 
-    /* the same at a request, and the server ends the connection meanwhile (S3.4) */
+    /* the same, and the server ends the connection meanwhile (S3.4) */
     int rc = meet(proxy, TS_HOLD_AND_CUT, &conn);
     ts_equal(rc, TS_CONN_RESET);
     ts_conn_close(conn);
@@ -1306,7 +1279,7 @@ static void test_proxy_stops_clean(void **state)
     for (int i = 0; i < 5; i++) {
         ts_proxy *proxy = open_proxy();
         ts_conn *conn = open_conn(ts_proxy_port(proxy));
-        ts_proxy_hold(proxy);
+        ts_proxy_fault(proxy, NULL, 0, TS_HOLD, 0);
         ts_proxy_delay(proxy, TS_DOWN, 1000);
         ts_check(ts_conn_command(conn, "PING"), "send");
         ts_proxy_stop(proxy);
@@ -1398,7 +1371,6 @@ static void test_hostile_table(void **state)
     ask(conn, "SET k v", "OK");
     ts_check(ts_conn_command(conn, "GET k"), "send");
     ts_equal(outcome(conn, 20), TS_CONN_TIMEOUT);
-    ts_check(ts_hostile_bytes(hostile) > 100, "bytes");
     ts_conn_close(conn);
     assert_true(ts_hostile_wait_peer(hostile, 0, TS_PEER_FIN, 3000));
     conn = open_conn(ts_hostile_port(hostile));
@@ -1508,7 +1480,6 @@ int main(void)
         ts_test(test_proxy_passes_on),
         ts_test(test_proxy_passes_on_ends),
         ts_test(test_proxy_delays),
-        ts_test(test_proxy_trickles),
         ts_test(test_proxy_drops),
         ts_test(test_proxy_resets),
         ts_test(test_proxy_faults_at_a_request),

@@ -23,7 +23,7 @@
 #define DIRECT "\n900 " THEIRS  /* ... of one that may be given the lock itself */
 #define PROVED "\n900+ " THEIRS /* ... with what the server remembers */
 
-enum { TTL_MS = 5000, RESERVE_MS = 1000, LONGEST_MS = 8000, MOST_WORDS = 8 };
+enum { TTL_MS = 5000, RESERVE_MS = 1000, LONGEST_MS = 8000 };
 
 static ts_conn *asking, *listeners[2]; /* wake:me, wake:live */
 static struct rli_codec *codec;
