@@ -16,6 +16,7 @@ package_there() {
     libevent-dev) pkg-config --exists libevent_core ;;
     libclang-rt-*-dev) printf 'int main(void) { return 0; }' | clang -x c -fsanitize=address -o /dev/null - ;;
     liblua5.1-0-dev) pkg-config --exists lua5.1 || pkg-config --exists lua-5.1 || pkg-config --exists lua51 ;;
+    liblua5.4-dev) pkg-config --exists lua5.4 || pkg-config --exists lua-5.4 || pkg-config --exists lua54 ;;
     libhiredis-dev) pkg-config --exists 'hiredis >= 0.14.0' ;;
     libssl-dev) pkg-config --exists 'openssl >= 1.1.1' ;;
     libuv1-dev) pkg-config --exists libuv ;;
