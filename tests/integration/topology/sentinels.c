@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* sentinels.c - Sentinels that the client discovers (T14), and the Sentinel that leads a failover (T15). */
 #include "common.h"
+#include "net.h"
 #include "resolver.h"
 
 #include "redlatch_log.h"
@@ -119,6 +120,43 @@ static void all_addresses_of_a_name_are_asked(bool cluster)
     allow_only(d, 0, "+sentinel|master +sentinel|myid +sentinel|sentinels");
     expect_first_try(url);
     rl_client_free(client);
+}
+
+/* The silent port takes each place among the name's addresses. The poll may wait half the timeout for it. */
+static void expect_first_try_beside(const ts_deployment *d, int silent)
+{
+    for (int place = 0; place < 3; place++) {
+        int ports[4] = {0};
+        ports[place] = silent;
+        ports[(place + 1) % 3] = port_of_sentinel(d, 1);
+        ports[(place + 2) % 3] = port_of_sentinel(d, 2);
+        resolve_seed_name_to(ports);
+        rl_client *client = strict_client(url_by_name("?sentinels=3"), 2 * (int64_t)TIMEOUT_MS);
+        int64_t began = ts_mono_ms();
+        ts_equal(rl_release(taken(client, "x", LONG)), RL_OK);
+        ts_took(ts_mono_ms() - began, 0, TIMEOUT_MS * 3 / 2 + ts_held_up_ms());
+        rl_client_free(client);
+    }
+}
+
+static void a_stale_address_fails_no_try_lock(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true});
+    vouch_for(d->url, NULL);
+    expect_first_try_beside(d, ts_void_port(ts_void_start()));
+}
+
+/* It accepts connections, and the others go on announcing it, even beside its replacement. */
+static void a_hung_one_fails_no_try_lock(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true});
+    vouch_for(d->url, NULL);
+    ts_server_pause(ts_sentinel_at(d, 0));
+    expect_first_try_beside(d, port_of_sentinel(d, 0));
+    ts_server_resume(ts_sentinel_at(d, 0));
+    ts_await_sentinel(d, ts_add_sentinel(d, first_primary(d)));
+    ts_server_pause(ts_sentinel_at(d, 0));
+    expect_first_try_beside(d, port_of_sentinel(d, 0));
 }
 
 static int polling_connections(const ts_deployment *d)
@@ -451,6 +489,8 @@ const struct topology_case sentinel_cases[] = {
     CASE(one_seed_leads_to_the_others, SENTINEL),
     CASE(each_sentinel_has_one_vote, SENTINEL | QUICK),
     CASE(all_addresses_of_a_name_are_asked, SENTINEL | QUICK),
+    CASE(a_stale_address_fails_no_try_lock, SENTINEL | QUICK),
+    CASE(a_hung_one_fails_no_try_lock, SENTINEL),
     CASE(the_search_ends, SENTINEL),
     CASE(too_many_grant_nothing, SENTINEL | QUICK),
     CASE(an_added_one_is_noticed, SENTINEL),
