@@ -3,6 +3,7 @@
 #include "discovery/admin.h"
 
 #include "discovery/discovery.h"
+#include "discovery/source.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +24,62 @@ void rli_voter_explain_poll(const struct rli_voter *voter, struct rli_failure *r
     const struct rli_discovery *d = voter->state;
 
     rli_sources_explain(&d->sources, ret);
+}
+
+bool rli_voter_awaits_sentinel(const struct rli_voter *voter)
+{
+    const struct rli_discovery *d = voter->state;
+    uint32_t members = 0;
+    bool pending = false;
+
+    for (const struct rli_source *source = d->sources.first; source; source = source->next) {
+        members += source->member;
+        pending |= !source->member && source->request.state != RLI_REQUEST_IDLE;
+    }
+    return pending && members < voter->url->sentinels;
+}
+
+static struct rli_primary host_of_source(const struct rli_source *source)
+{
+    struct rli_primary server = {.port = source->node->url->port, .source_scope = source->node->source_scope};
+
+    snprintf(server.host, sizeof server.host, "%s", source->node->url->host);
+    return server;
+}
+
+/* A seed with one address for several Sentinels may be a load balancer, whose next connection leads to another of them. */
+static struct rli_sentinel_route route_to_member(const struct rli_sources *sources, const struct rli_source *member)
+{
+    const struct rli_url *url = sources->voter->url;
+    const struct rli_node *node = member->node;
+    bool may_be_balanced = member->listed && node->address_count == 1 && url->host_count < url->sentinels;
+    struct rli_sentinel_route route = {host_of_source(member), node->url->pinned ? *node->url->pinned : node->worked};
+
+    for (const struct rli_source *peer = sources->first; peer && may_be_balanced; peer = peer->next)
+        for (uint32_t i = 0; peer->member && !peer->listed && i < peer->queries->others.count; i++)
+            if (strcmp(peer->queries->others.known[i].server.id, member->id) == 0)
+                return (struct rli_sentinel_route){.server = peer->queries->others.known[i].server};
+    memcpy(route.server.id, member->id, sizeof member->id);
+    return route;
+}
+
+uint32_t rli_voter_sentinels(const struct rli_voter *voter, struct rli_sentinel_route ret[RLI_MAX_SENTINEL_ROUTES])
+{
+    const struct rli_discovery *d = voter->state;
+    uint32_t count = 0;
+
+    for (const struct rli_source *source = d->sources.first; source && count < RLI_MAX_URL_HOSTS; source = source->next)
+        if (voter->url->sentinels && source->member)
+            ret[count++] = route_to_member(&d->sources, source);
+    for (const struct rli_source *seed = d->sources.first; seed && seed->listed; seed = seed->next) {
+        bool is_new = true;
+
+        for (uint32_t i = 0; i < count; i++)
+            is_new &= ret[i].server.port != seed->node->url->port || strcmp(ret[i].server.host, seed->node->url->host) != 0;
+        if (is_new)
+            ret[count++] = (struct rli_sentinel_route){.server = host_of_source(seed)};
+    }
+    return count;
 }
 
 const struct rli_canary *rli_voter_settle(struct rli_voter *voter, const char *key, rli_instant now, rli_instant *ret_again,

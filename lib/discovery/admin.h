@@ -4,6 +4,7 @@
 #define RLI_ADMIN_H
 
 #include "discovery/map_parser.h"
+#include "discovery/sentinel_route.h"
 #include "topology/topology.h"
 
 enum { RLI_MAX_OWN_KEY = RL_MAX_PREFIX + 64 }; /* The key of a canary or a marker fits. */
@@ -34,12 +35,13 @@ enum rli_target {
     RLI_TARGET_URL,       /* The server is that of a plain URL, and no address is given. */
     RLI_TARGET_ANNOUNCED, /* A topology source has given the address, so T8 applies. */
     RLI_TARGET_LISTED,    /* The operator has given the address. */
-    RLI_TARGET_SENTINEL
+    RLI_TARGET_SENTINEL   /* T8 applies unless it is a host of the URL. */
 };
 
-/* Starts to connect. The session must not move until it is closed, which it must be even if it has failed. */
+/* Starts to connect. The session must not move until it is closed, which it must be even if it has failed. Unless `pinned` is
+ * NULL, it is the one address of the host to use. */
 void rli_session_open(struct rli_session *session, struct rli_voter *voter, enum rli_target target,
-                      const struct rli_primary *address, rli_instant now);
+                      const struct rli_primary *address, const struct rli_address *pinned, rli_instant now);
 void rli_session_close(struct rli_session *session, rli_instant now);
 /* The session must be idle. A parser, if one is given, gets the reply's elements in place of `texts`. */
 void rli_session_send(struct rli_session *session, const struct rli_command *command, struct rli_map_parser *parser,
@@ -56,6 +58,10 @@ const char *rli_session_text(const struct rli_session *session, uint32_t index);
 /* Returns the primary that a poll started at `since` or later has named for the key, or NULL. */
 const struct rli_primary *rli_voter_primary(const struct rli_voter *voter, const char *key, rli_instant since);
 void rli_voter_explain_poll(const struct rli_voter *voter, struct rli_failure *ret);
+/* With ?sentinels=, is one of them missing whose answer may be on its way? */
+bool rli_voter_awaits_sentinel(const struct rli_voter *voter);
+/* Lists the Sentinels that the polls have discovered (T14), and then the URL's other hosts. Returns their number. */
+uint32_t rli_voter_sentinels(const struct rli_voter *voter, struct rli_sentinel_route ret[RLI_MAX_SENTINEL_ROUTES]);
 /* Has the canary written on the key's primary, if it is outdated (T3). Returns it once it is 1 s old (T4), and otherwise NULL with
  * the time of the next call. *ret_key is the key under which that primary keeps it. */
 const struct rli_canary *rli_voter_settle(struct rli_voter *voter, const char *key, rli_instant now, rli_instant *ret_again,

@@ -87,10 +87,10 @@ static void ready(void *owner, uint32_t voter, rli_instant now)
 }
 
 void rli_session_open(struct rli_session *session, struct rli_voter *voter, enum rli_target target,
-                      const struct rli_primary *address, rli_instant now)
+                      const struct rli_primary *address, const struct rli_address *pinned, rli_instant now)
 {
     static const struct rli_sink sink = {.build = build, .sent = sent, .answered = answered, .lost = lost, .ready = ready};
-    struct rli_endpoint endpoint = {.host = "", .sentinel = target == RLI_TARGET_SENTINEL};
+    struct rli_endpoint endpoint = {.host = "", .sentinel = target == RLI_TARGET_SENTINEL, .pinned = pinned};
 
     if (address) {
         endpoint.host = address->host;
@@ -105,7 +105,7 @@ void rli_session_open(struct rli_session *session, struct rli_voter *voter, enum
     }
     if (target == RLI_TARGET_URL)
         session->node->url = voter->url;
-    if (target != RLI_TARGET_ANNOUNCED && !session->node->target)
+    if (target != RLI_TARGET_ANNOUNCED && !endpoint.sentinel && !session->node->target)
         session->node->origin = NULL;
     session->node->sink = &sink;
     rli_node_connect(session->node, now);

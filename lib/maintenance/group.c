@@ -87,11 +87,10 @@ bool rli_group_add_replicas(struct rli_group *group, struct rli_maintenance *m)
     const struct rli_url *url = m->voter->url;
     bool listed = false;
 
-    for (uint32_t i = 0; i < url->host_count && (!listed || group->count == 1); i++) {
-        struct rli_primary address = address_of(&url->hosts[i]);
+    for (uint32_t i = 0; i < m->sentinel_count && (!listed || group->count == 1); i++) {
         struct rli_server sentinel;
 
-        listed |= rli_server_open(&sentinel, m, RLI_TARGET_SENTINEL, &address) &&
+        listed |= rli_server_open(&sentinel, m, RLI_TARGET_SENTINEL, &m->sentinels[i].server) &&
                   rli_server_call(&sentinel, "SENTINEL", "REPLICAS", url->service, NULL) && add_replicas_of_reply(group, &sentinel);
         rli_server_close(&sentinel);
     }

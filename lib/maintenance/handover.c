@@ -179,7 +179,10 @@ static struct shard *find_shards(struct rli_maintenance *m, uint32_t *ret_count)
     const struct rli_env *env = m->voter->servers->env;
     rli_instant since = rli_now();
 
-    if (!is_plain(m) && !poll_for(m, env->canary))
+    bool named = is_plain(m) || poll_for(m, env->canary);
+    if (m->url->kind == RLI_URL_SENTINEL)
+        m->sentinel_count = rli_voter_sentinels(m->voter, m->sentinels);
+    if (!named)
         return NULL;
     uint32_t count = rli_voter_shard_count(m->voter);
     struct shard *shards = rli_calloc(count * sizeof *shards);
@@ -575,6 +578,15 @@ static int hand_over(struct rli_maintenance *m, struct shard *shards, uint32_t c
     return RL_BUSY;
 }
 
+/* A poll ends at a majority, but any one Sentinel can show an obstacle. */
+static void await_all_sentinels(struct rli_maintenance *m)
+{
+    rli_instant until = rli_add(rli_now(), m->voter->servers->env->terms.node_timeout);
+
+    while (rli_voter_awaits_sentinel(m->voter) && rli_now() < until)
+        rli_drive_until(m, rli_add(rli_now(), poll_interval));
+}
+
 int rli_around_failover(struct rli_maintenance *m)
 {
     struct rli_group listed = {0};
@@ -595,6 +607,8 @@ int rli_around_failover(struct rli_maintenance *m)
     struct shard *shards = find_shards(m, &count);
     if (!shards)
         m->obstacle(m);
+    else if (m->url->sentinels)
+        await_all_sentinels(m);
     int status = m->review(m) ? hand_over(m, shards, count) : RL_BUSY;
     if (shards && shards->successor.port && m->check_result)
         m->check_result(m, &shards->successor);

@@ -6,6 +6,7 @@
 #ifndef RLI_MAINTENANCE_H
 #define RLI_MAINTENANCE_H
 
+#include "discovery/sentinel_route.h"
 #include "env/url.h"
 #include "maintenance/replication.h"
 #include "proto/codec.h"
@@ -73,6 +74,8 @@ struct rli_maintenance {
 
     /* The callbacks may use these. `survey` writes nothing; it reports obstacles, and fails if it finds no group. */
     const struct rli_url *url;
+    struct rli_sentinel_route sentinels[RLI_MAX_SENTINEL_ROUTES]; /* Each survey renews this list. */
+    uint32_t sentinel_count;
     bool (*survey)(struct rli_maintenance *m, uint32_t shard, struct rli_shard_state *ret);
     bool (*exchange)(struct rli_maintenance *m, struct rli_exchange *exchange);
 

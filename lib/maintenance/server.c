@@ -72,6 +72,14 @@ static bool await(struct rli_server *server)
     return rli_blame(server->m, server->name, rli_session_failure(session));
 }
 
+static const struct rli_address *pinned_address(const struct rli_maintenance *m, const char *id)
+{
+    for (uint32_t i = 0; i < m->sentinel_count; i++)
+        if (m->sentinels[i].pinned.size && strcmp(m->sentinels[i].server.id, id) == 0)
+            return &m->sentinels[i].pinned;
+    return NULL;
+}
+
 bool rli_server_open(struct rli_server *server, struct rli_maintenance *m, enum rli_target target,
                      const struct rli_primary *address)
 {
@@ -80,7 +88,7 @@ bool rli_server_open(struct rli_server *server, struct rli_maintenance *m, enum 
         rli_name_address(address, server->name);
     else
         rli_url_endpoint(m->voter->url, server->name);
-    rli_session_open(&server->session, m->voter, target, address, rli_now());
+    rli_session_open(&server->session, m->voter, target, address, address ? pinned_address(m, address->id) : NULL, rli_now());
     return await(server);
 }
 

@@ -5,6 +5,7 @@
 
 #include "deployment.h"
 #include "maintenance.h"
+#include "sentinel_url.h"
 
 static ts_deployment *d;
 static ts_server *primary, *replica, *third; /* These are the servers of the shard that has SLOT. */
@@ -26,6 +27,12 @@ static inline bool is_connected_to_its_peers(void *sentinel)
     return true;
 }
 
+/* With RL_TEST_DISCOVERY, URLs have ?sentinels=N. Their hosts are one name if it is "name", and all Sentinels if it is "list". */
+static inline const char *discovery_form(void)
+{
+    return getenv("RL_TEST_DISCOVERY"); // NOLINT(concurrency-mt-unsafe): no other thread changes the environment
+}
+
 static inline void deploy(bool cluster, ts_deployment_options options)
 {
     ts_time_limit(120);
@@ -33,6 +40,8 @@ static inline void deploy(bool cluster, ts_deployment_options options)
     primary = ts_primary_at(d, SLOT);
     replica = ts_replica_of(d, primary, 0);
     third = ts_replica_of(d, primary, 1);
+    if (!cluster && discovery_form())
+        discover_sentinels(d, strcmp(discovery_form(), "name") == 0);
     use_servers(d->url);
     ts_await_replicas(d, primary);
     /* For a coordinated failover, a Sentinel asks for votes only once. It reaches a peer that started after it a second later. */
@@ -102,6 +111,8 @@ static inline const char *maintenance_url(void)
     }
     snprintf(url, sizeof url, "redis+%s://maintenance:CHANGE-THIS@%.*s%s", d->cluster ? "cluster" : "sentinel",
              (int)strcspn(hosts, "?"), hosts, d->cluster ? "" : "?sentinel_username=maintenance&sentinel_password=CHANGE-THAT");
+    if (strstr(d->url, "sentinels="))
+        snprintf(url + strlen(url), sizeof url - strlen(url), "&sentinels=%d", d->options.sentinels);
     return url;
 }
 
@@ -179,6 +190,19 @@ static inline int skip_old_servers(void **state)
     if (!can_pause_writes(server))
         ts_skip_program("the server cannot pause only writes");
     return 0;
+}
+
+/* RL_TEST_DISCOVERY makes no difference to a case without Sentinels, so run_cases leaves it out. */
+#define without_sentinels(function) (discovery_form() ? (struct CMUnitTest){0} : (struct CMUnitTest)ts_test(function))
+
+static inline int run_cases(const char *name, struct CMUnitTest *tests, size_t count)
+{
+    size_t selected = 0;
+
+    for (size_t i = 0; i < count; i++)
+        if (tests[i].name)
+            tests[selected++] = tests[i];
+    return ts_run_spread(8, name, tests, selected, skip_old_servers, stop_server);
 }
 
 #endif

@@ -266,7 +266,7 @@ static void over_tls(void **state)
 
     ts_make_dir(dir, sizeof dir);
     make_cert(dir, "ca", NULL, "ca", NULL, 1);
-    make_cert(dir, "server", "ca", "server", "IP:127.0.0.1", 1);
+    make_cert(dir, "server", "ca", "server", "IP:127.0.0.1,DNS:" SEED_NAME, 1);
     snprintf(cert, sizeof cert, "%s/server.crt", dir);
     snprintf(key, sizeof key, "%s/server.key", dir);
     snprintf(ca, sizeof ca, "%s/ca.crt", dir);
@@ -1235,31 +1235,31 @@ static void cluster_node_fails_over_when_it_stops(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
+    struct CMUnitTest tests[] = {
         ts_test(a_replica_of_priority_0_is_no_candidate), /* It waits longest. */
-        ts_test(cluster_replica_lags),
+        without_sentinels(cluster_replica_lags),
         ts_test(sentinel_failover_while_paused),
-        ts_test(cluster_restart),
-        ts_test(cluster_failover_and_back),
+        without_sentinels(cluster_restart),
+        without_sentinels(cluster_failover_and_back),
         ts_test(sentinel_failover_coordinated),
-        ts_test(plain_failover),
-        ts_test(plain_old_primary_must_be_a_replica),
-        ts_test(plain_old_primary_comes_back_within_a_second),
-        ts_test(plain_primary_must_be_listed),
-        ts_test(the_old_primary_becomes_a_writable_replica),
-        ts_test(a_writable_replica_is_promoted),
-        ts_test(a_replica_evicts_locks),
-        ts_test(a_replica_has_fewer_databases),
-        ts_test(an_unnoticed_crash_before_the_failover),
+        without_sentinels(plain_failover),
+        without_sentinels(plain_old_primary_must_be_a_replica),
+        without_sentinels(plain_old_primary_comes_back_within_a_second),
+        without_sentinels(plain_primary_must_be_listed),
+        without_sentinels(the_old_primary_becomes_a_writable_replica),
+        without_sentinels(a_writable_replica_is_promoted),
+        without_sentinels(a_replica_evicts_locks),
+        without_sentinels(a_replica_has_fewer_databases),
+        without_sentinels(an_unnoticed_crash_before_the_failover),
         ts_test(an_unnoticed_failover_before_this_one),
         ts_test(a_failover_is_already_under_way),
-        ts_test(a_node_joins_during_the_failover),
+        without_sentinels(a_node_joins_during_the_failover),
         ts_test(a_clock_slightly_ahead_is_waited_out),
-        ts_test(nested_handovers_serve_two_prefixes),
+        without_sentinels(nested_handovers_serve_two_prefixes),
         ts_test(the_only_replica_is_down),
         ts_test(a_reconnecting_replica_is_awaited),
-        ts_test(a_cluster_needs_its_replicas_and_an_address),
-        ts_test(a_cluster_promotes_the_replica_that_may_fail_over),
+        without_sentinels(a_cluster_needs_its_replicas_and_an_address),
+        without_sentinels(a_cluster_promotes_the_replica_that_may_fail_over),
         ts_test(check_names_every_obstacle),
         ts_test(no_failover_without_a_proof),
         ts_test(the_canary_is_lost_before_the_marker),
@@ -1281,11 +1281,11 @@ int main(void)
         ts_test(the_new_primary_crashes),
         ts_test(the_new_primary_reloads),
         ts_test(sentinel_third_primary),
-        ts_test(cluster_third_primary),
-        ts_test(cluster_third_primary_is_forgotten),
+        without_sentinels(cluster_third_primary),
+        without_sentinels(cluster_third_primary_is_forgotten),
         ts_test(the_backlog_wraps),
-        ts_test(the_canary_moves_to_another_shard),
-        ts_test(a_denied_command_still_fails_over),
+        without_sentinels(the_canary_moves_to_another_shard),
+        without_sentinels(a_denied_command_still_fails_over),
         ts_test(an_interruption_leaves_the_grace_period),
         ts_test(the_command_decides_the_status),
         ts_test(sentinel_restart),
@@ -1293,15 +1293,15 @@ int main(void)
         ts_test(strict_clients_resume_with_a_replica),
         ts_test(strict_clients_wait_without_the_replica),
         ts_test(sentinel_grace_period_starts_once),
-        ts_test(cluster_restarts_empty),
-        ts_test(cluster_node_starts_alone),
-        ts_test(cluster_node_fails_over_when_it_stops),
+        without_sentinels(cluster_restarts_empty),
+        without_sentinels(cluster_node_starts_alone),
+        without_sentinels(cluster_node_fails_over_when_it_stops),
         /* These start the most processes, so they run when the fewest others do. */
         ts_test(recipe_for_sentinel),
-        ts_test(recipe_for_a_cluster),
+        without_sentinels(recipe_for_a_cluster),
         ts_test(recipe_for_kubernetes),
     };
 
     ts_need_server();
-    return ts_run_spread(8, "handover", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
+    return run_cases("handover", tests, sizeof tests / sizeof *tests);
 }

@@ -828,7 +828,7 @@ static void ten_in_a_cluster(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest ten[] = {ts_test(ten_behind_sentinel), ts_test(ten_in_a_cluster)};
-    const struct CMUnitTest tests[] = {
+    struct CMUnitTest tests[] = {
         ts_test(the_old_primary_is_demoted_after_the_reading),
         ts_test(a_successor_that_needs_a_replica_gets_one),
         ts_test(the_demotion_does_not_wait_for_a_clock),
@@ -854,15 +854,15 @@ int main(int argc, char **argv)
         ts_test(coordinated_needs_a_replica_that_keeps_up),
         ts_test(coordinated_needs_the_sentinels_quorum),
         ts_test(a_coordinated_failover_that_hangs_is_reported),
-        ts_test(a_second_handover_waits_for_the_voters),
-        ts_test(a_replica_is_not_asked_for_two_elections_in_a_row),
-        ts_test(a_primary_is_not_replaced_twice_in_a_row),
-        ts_test(a_second_handover_waits_for_the_other_replica),
-        ts_test(a_lagging_replica_is_not_asked),
-        ts_test(a_refused_election_leaves_no_keys),
-        ts_test(cluster_nodes_may_be_long),
+        without_sentinels(a_second_handover_waits_for_the_voters),
+        without_sentinels(a_replica_is_not_asked_for_two_elections_in_a_row),
+        without_sentinels(a_primary_is_not_replaced_twice_in_a_row),
+        without_sentinels(a_second_handover_waits_for_the_other_replica),
+        without_sentinels(a_lagging_replica_is_not_asked),
+        without_sentinels(a_refused_election_leaves_no_keys),
+        without_sentinels(cluster_nodes_may_be_long),
         ts_test(an_unfinished_coordinated_failover_is_finished),
-        ts_test(the_primarys_credentials_are_tried),
+        without_sentinels(the_primarys_credentials_are_tried),
         ts_test(a_single_sentinel_is_enough),
     };
     const struct CMUnitTest results[] = {ts_test(a_replica_that_cannot_connect_is_reported),
@@ -874,5 +874,5 @@ int main(int argc, char **argv)
         return ts_run_spread(2, "own_failover", ten, 2, skip_old_servers, stop_server);
     if (argc > 1 && strcmp(argv[1], "--results") == 0)
         return ts_run_spread(3, "own_failover", results, 3, skip_old_servers, stop_server);
-    return ts_run_spread(8, "own_failover", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
+    return run_cases("own_failover", tests, sizeof tests / sizeof *tests);
 }

@@ -28,16 +28,16 @@ static bool another_may_be_under_way(struct shard *shard)
 {
     uint32_t answers = 0;
 
-    for (uint32_t i = 0; i < shard->m.url->host_count; i++) {
-        struct rli_primary sentinel = shard_sentinel(shard, i);
+    for (uint32_t i = 0; i < shard->m.sentinel_count; i++) {
+        struct rli_primary sentinel = shard->m.sentinels[i].server;
 
         if (!ask(shard, RLI_TO_SENTINEL, &sentinel, "SENTINEL", "MASTER", shard->m.url->service))
             continue;
         if (shows_failover(shard))
             return true;
-        answers++;
+        answers += *sentinel.id || !shard->m.url->sentinels; /* A mere seed may lead to one that has been counted. */
     }
-    return shard->history_changed || answers <= (shard->m.url->sentinels ? 0 : shard->m.url->host_count / 2);
+    return shard->history_changed || answers <= rli_url_sentinel_count(shard->m.url) / 2;
 }
 
 /* Once a replica may be promoted, the old primary would lose every write that it acknowledges, so the pause must go on. */

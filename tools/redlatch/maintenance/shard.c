@@ -155,15 +155,6 @@ bool shard_await_replicas(struct shard *shard, const struct rli_member *only, in
     return true;
 }
 
-struct rli_primary shard_sentinel(const struct shard *shard, uint32_t index)
-{
-    const struct rli_url_host *host = &shard->m.url->hosts[index];
-    struct rli_primary address = {.port = host->port};
-
-    snprintf(address.host, sizeof address.host, "%s", host->host);
-    return address;
-}
-
 const char *address_text(const struct rli_primary *address, char ret[ADDRESS_TEXT])
 {
     snprintf(ret, ADDRESS_TEXT, strchr(address->host, ':') ? "[%s]:%u" : "%s:%u", address->host, address->port);

@@ -82,7 +82,6 @@ static inline const struct rli_primary *shard_primary(const struct shard *shard)
     return &shard->survey.group.members[0].address;
 }
 
-struct rli_primary shard_sentinel(const struct shard *shard, uint32_t index); /* This is a host of the URL. */
 const char *address_text(const struct rli_primary *address, char ret[ADDRESS_TEXT]);
 #define name_of(address) address_text(address, (char[ADDRESS_TEXT]){0}) /* The text lasts to the end of the block. */
 void shard_sleep_ms(int64_t ms);

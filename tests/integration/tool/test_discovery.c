@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: MIT */
+/* test_discovery.c - with ?sentinels=N, `handover` asks every Sentinel, counts each once, and depends on none (T14). */
+#include "handover.h"
+#include "net.h"
+#include "proxy.h"
+
+#if TS_TLS
+#include "../tls/certs.h"
+#endif
+
+enum { LISTED, BY_NAME };
+
+/* The primary's clock is ahead, so that no delay can make its successor's look so (M2). */
+static void deploy_discovered(bool by_name)
+{
+    sentinel(.replicas = 1, .routed = true, .skew_ms = 5000, .skewed_member = 0);
+    discover_sentinels(d, by_name);
+}
+
+/* It answers a poll long after the others have made a majority. */
+static void move_far_away(ts_server *source)
+{
+    const ts_member *member = ts_member_of(d, source);
+    ts_proxy *relay = ts_proxy_start("127.0.0.1", member->own_port);
+
+    ts_proxy_delay(relay, TS_DOWN, 400);
+    ts_router_forward(d->router, member->port, __builtin_ctz(ts_host(d, source)), ts_proxy_port(relay));
+}
+
+/* The URL's host leads the polls to the first Sentinel, and all later connections to the second. */
+static struct tool start_behind_a_load_balancer(void)
+{
+    ts_proxy *balancer = ts_proxy_start("127.0.0.1", sentinel_port(d, 0));
+
+    set_seed_ports((const int[]){ts_proxy_port(balancer), 0});
+    ts_proxy_fault(balancer, NULL, 0, TS_HOLD, 0);
+    struct tool tool = start("handover", "--node-timeout", "5s");
+    assert_true(ts_proxy_wait_held(balancer, 1, SOON));
+    ts_proxy_target(balancer, sentinel_port(d, 1));
+    ts_proxy_unhold(balancer);
+    return tool;
+}
+
+/* ---- One address is of no use ---------------------------------------------------------------- */
+
+static void expect_a_handover(void)
+{
+    own_handover("--from", address_of(primary));
+    expect_output(0, "nothing was lost");
+    expect_no_grace_period();
+}
+
+static void the_first_address_is_stale(void **state)
+{
+    (void)state;
+    deploy_discovered(BY_NAME);
+    set_seed_ports((const int[]){ts_void_port(ts_void_start()), sentinel_port(d, 0), sentinel_port(d, 1), 0});
+    expect_a_handover();
+}
+
+static void the_first_sentinel_hangs(void **state)
+{
+    (void)state;
+    deploy_discovered(BY_NAME);
+    ts_server_pause(ts_sentinel_at(d, 0));
+    expect_a_handover();
+}
+
+/* ---- One Sentinel has a failover under way --------------------------------------------------- */
+
+static bool begins_a_failover(void *source)
+{
+    return strcmp(ts_command(source, "SENTINEL FAILOVER " TS_SERVICE), "OK") == 0;
+}
+
+/* It stops just before the promotion, so the other Sentinels know nothing of it. */
+static void begin_a_stuck_failover(ts_server *source)
+{
+    ts_ok(source, "SENTINEL SET " TS_SERVICE " failover-timeout 180000");
+    ts_ok(source, "SENTINEL SET " TS_SERVICE " rename-command SLAVEOF EXISTS");
+    ts_ok(source, "SENTINEL SET " TS_SERVICE " rename-command REPLICAOF EXISTS");
+    ts_check(ts_eventually(SOON, begins_a_failover, source), "the failover is refused");
+}
+
+static void expect_no_second_failover(struct tool tool)
+{
+    await_end(&tool);
+    ts_check(is_primary(primary) && !is_primary(replica) && !was_paused(primary), "something was changed: %s", output);
+    expect_output(69, "shows a failover under way");
+}
+
+static void a_far_sentinel_fails_over(bool by_name)
+{
+    deploy_discovered(by_name);
+    move_far_away(ts_sentinel_at(d, 2));
+    begin_a_stuck_failover(ts_sentinel_at(d, 2));
+    expect_no_second_failover(start("handover", "--node-timeout", "5s"));
+}
+
+static void a_far_listed_sentinel_fails_over(void **state)
+{
+    (void)state;
+    a_far_sentinel_fails_over(LISTED);
+}
+
+static void a_far_discovered_sentinel_fails_over(void **state)
+{
+    (void)state;
+    a_far_sentinel_fails_over(BY_NAME);
+}
+
+static void a_sentinel_behind_a_load_balancer_fails_over(void **state)
+{
+    (void)state;
+    deploy_discovered(BY_NAME);
+    begin_a_stuck_failover(ts_sentinel_at(d, 0));
+    expect_no_second_failover(start_behind_a_load_balancer());
+}
+
+/* The certificate names only the service, and one Sentinel is known only by the address that the others announce. */
+static void an_announced_sentinel_fails_over_with_tls(void **state)
+{
+    (void)state;
+#if TS_TLS
+    static char dir[256], cert[300], key[300], ca[300];
+
+    ts_time_limit(120);
+    ts_make_dir(dir, sizeof dir);
+    make_cert(dir, "ca", NULL, "ca", NULL, 1);
+    make_cert(dir, "server", "ca", "server", "DNS:" SEED_NAME, 1);
+    snprintf(cert, sizeof cert, "%s/server.crt", dir);
+    snprintf(key, sizeof key, "%s/server.key", dir);
+    snprintf(ca, sizeof ca, "%s/ca.crt", dir);
+    setenv("SSL_CERT_FILE", ca, 1); // NOLINT(concurrency-mt-unsafe): no other thread reads the environment
+    d = ts_sentinel_start(&(ts_deployment_options){.replicas = 1, .tls_cert = cert, .tls_key = key, .tls_ca = ca});
+    primary = ts_primary_at(d, SLOT);
+    replica = ts_replica_of(d, primary, 0);
+    discover_sentinels(d, BY_NAME);
+    set_seed_ports((const int[]){sentinel_port(d, 0), sentinel_port(d, 1), 0});
+    use_servers(d->url);
+    begin_a_stuck_failover(ts_sentinel_at(d, 2));
+    expect_no_second_failover(start("handover", "--node-timeout", "5s"));
+#else
+    skip();
+#endif
+}
+
+/* ---- Sentinels stop while the tool waits for a replica --------------------------------------- */
+
+static void deploy_with_a_lagging_replica(bool by_name)
+{
+    if (is_valkey_9() || !has_subcommand_acls())
+        skip();
+    deploy_discovered(by_name);
+    cut_off(primary, replica);
+}
+
+static void a_far_sentinel_ends_the_pause(bool by_name)
+{
+    deploy_with_a_lagging_replica(by_name);
+    move_far_away(ts_sentinel_at(d, 2));
+    struct tool tool = start("handover", "--node-timeout", "5s");
+    await_step(&tool, was_paused, primary);
+    ts_server_kill(ts_sentinel_at(d, 1));
+    await_end(&tool);
+    expect_output(69, "lags by");
+    ts_equal(calls_of(primary, "client|unpause"), 1);
+}
+
+static void a_far_listed_sentinel_ends_the_pause(void **state)
+{
+    (void)state;
+    a_far_sentinel_ends_the_pause(LISTED);
+}
+
+static void a_far_discovered_sentinel_ends_the_pause(void **state)
+{
+    (void)state;
+    a_far_sentinel_ends_the_pause(BY_NAME);
+}
+
+/* Only the second Sentinel is left, and the URL's host leads to it. */
+static void expect_one_to_be_no_majority(struct tool tool)
+{
+    await_step(&tool, was_paused, primary);
+    ts_server_kill(ts_sentinel_at(d, 0));
+    ts_server_kill(ts_sentinel_at(d, 2));
+    await_end(&tool);
+    expect_output(1, "a failover may be under way, so the primary stays paused");
+    ts_equal(calls_of(primary, "client|unpause"), 0);
+}
+
+static void the_last_sentinel_of_a_name_counts_once(void **state)
+{
+    (void)state;
+    deploy_with_a_lagging_replica(BY_NAME);
+    set_seed_ports((const int[]){sentinel_port(d, 1), sentinel_port(d, 0), sentinel_port(d, 2), 0});
+    expect_one_to_be_no_majority(start("handover", "--node-timeout", "5s"));
+}
+
+static void the_last_sentinel_behind_a_load_balancer_counts_once(void **state)
+{
+    (void)state;
+    deploy_with_a_lagging_replica(BY_NAME);
+    expect_one_to_be_no_majority(start_behind_a_load_balancer());
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ts_test(the_first_address_is_stale),
+        ts_test(the_first_sentinel_hangs),
+        ts_test(a_far_listed_sentinel_fails_over),
+        ts_test(a_far_discovered_sentinel_fails_over),
+        ts_test(a_sentinel_behind_a_load_balancer_fails_over),
+        ts_test(an_announced_sentinel_fails_over_with_tls),
+        ts_test(a_far_listed_sentinel_ends_the_pause),
+        ts_test(a_far_discovered_sentinel_ends_the_pause),
+        ts_test(the_last_sentinel_of_a_name_counts_once),
+        ts_test(the_last_sentinel_behind_a_load_balancer_counts_once),
+    };
+
+    ts_need_server();
+    return ts_run_spread(5, "tool/discovery", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
+}
