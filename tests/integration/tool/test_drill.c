@@ -194,6 +194,67 @@ static void quiet_run(void **state)
     ts_check(ts_info_int(own, "total_commands_processed") < ts_mono_ms() - began, "over 1,000 commands a second");
 }
 
+/* The first run meets new servers, the second used ones, and the third has a new prefix. */
+static void expect_no_event(const char *urls, ts_server *one)
+{
+    for (int run = 0; run < 3; run++) {
+        begin(urls, "--node-timeout", "10s", "--ttl", "15s", "--prefix", run < 2 ? "rl:" : "other:");
+        await_locks(one, 15);
+        interrupt_and_expect(BUSY, "No failover was noticed");
+    }
+}
+
+static ts_proxy *start_relay(int port, int64_t delay_ms)
+{
+    ts_proxy *relay = ts_proxy_start("127.0.0.1", port);
+
+    ts_proxy_delay(relay, TS_BOTH, delay_ms);
+    return relay;
+}
+
+static void no_event_on_one_server(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    expect_no_event(ts_proxy_url(start_relay(ts_server_port(own), 2)), own);
+}
+
+static void no_event_on_three_servers(void **state)
+{
+    (void)state;
+    for (int64_t delay_ms = 2; delay_ms <= 50; delay_ms *= 5) {
+        ts_servers three;
+        char urls[512];
+
+        ts_servers_start(&three, 3, NULL);
+        snprintf(urls, sizeof urls, "%s,%s,%s", ts_proxy_url(start_relay(ts_server_port(three.at[0]), delay_ms)),
+                 ts_server_url(three.at[1]), ts_server_url(three.at[2]));
+        expect_no_event(urls, three.at[1]);
+    }
+}
+
+/* Each member is 4 ms farther away than the one before. */
+static void expect_no_event_in(ts_deployment *d)
+{
+    for (int i = 0; i < d->count; i++)
+        ts_router_forward(d->router, d->members[i].port, __builtin_ctz(ts_host(d, d->members[i].server)),
+                          ts_proxy_port(start_relay(d->members[i].own_port, 2 * (int64_t)(i + 1))));
+    expect_no_event(d->url, ts_primary_at(d, 0));
+}
+
+static void no_event_behind_sentinel(void **state)
+{
+    (void)state;
+    expect_no_event_in(ts_sentinel_start(&(ts_deployment_options){.replicas = 1, .routed = true}));
+}
+
+static void no_event_in_a_cluster(void **state)
+{
+    (void)state;
+    expect_no_event_in(ts_cluster_start(&(ts_deployment_options){.routed = true}));
+}
+
 static void faults_before_the_prompt(void **state)
 {
     ts_servers three;
@@ -290,6 +351,7 @@ static void interrupted_in_the_grace_period(void **state)
     await_text(&drill, "grace period on");
     await_rounds(own, 3);
     interrupt_and_expect(BUSY, "had not resumed");
+    ts_in_time(!strstr(strstr(output, "grace period on") + 1, "grace period on"), "one event was counted twice: %s", output);
 }
 
 static void new_clients_cannot_connect(void **state)
@@ -320,7 +382,7 @@ static void no_lock_at_all(void **state)
 
 int main(int argc, char **argv)
 {
-    enum { QUICK = 6 };
+    enum { QUICK = 7 };
     const struct CMUnitTest tests[] = {
         ts_test(quiet_run),
         ts_test(new_connections_reach_an_empty_primary),
@@ -328,6 +390,7 @@ int main(int argc, char **argv)
         ts_test(no_lock_at_all),
         ts_test(new_clients_cannot_connect),
         ts_test(flush_right_after_the_prompt),
+        ts_test(no_event_on_three_servers),
         /* The rest is slow. */
         ts_test(crash_of_each_shard),
         ts_test(crash_behind_sentinel),
@@ -341,6 +404,9 @@ int main(int argc, char **argv)
         ts_test(unnoticed_failover),
         ts_test(emptied_server_under_auto),
         ts_test(lucky_failover_under_trust_all),
+        ts_test(no_event_on_one_server),
+        ts_test(no_event_behind_sentinel),
+        ts_test(no_event_in_a_cluster),
     };
     bool quick = argc > 1 && strcmp(argv[1], "--quick") == 0;
 
