@@ -30,7 +30,7 @@ const char *look_state(const struct look *look);
 /* One server's answer. Its URL has no scheme. */
 rl_node_result look_server(const struct look *look, size_t i);
 
-/* Returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
+/* For a free lock, returns the longest ttl that the grace periods of a quorum allow, or -1 if they are no obstacle. */
 int64_t look_grantable_ms(const struct look *look);
 
 /* A server's grace period for one request. */

@@ -64,7 +64,8 @@ void survey_take(rl_client *client, rl_report *report, struct survey *ret)
         look_at(client, name, (size_t)snprintf(name, sizeof name, "status:probe:%zu", probes), report, &look);
         for (size_t i = 0; i < rl_report_count(report); i++)
             add_server(ret, (rl_node_result[]){look_server(&look, i)});
-        int64_t ms = look_grantable_ms(&look);
+        ret->lacks_quorum |= look.rc < 0;
+        int64_t ms = look.rc == RL_OK ? look_grantable_ms(&look) : -1;
         if (ms >= 0 && grace_is_recent(ms) && (ret->grantable_ms < 0 || ms < ret->grantable_ms))
             ret->grantable_ms = ms;
     } while (has_cluster(report) && ++probes < PROBES_PER_SHARD * (ret->count + 1) && probes < MOST_PROBES && now_ms() < end);
@@ -75,7 +76,7 @@ static const char *headline(const struct survey *survey, char text[HEADLINE_SIZE
     char effect[64] = "requests wait";
 
     if (survey->grantable_ms < 0)
-        snprintf(effect, sizeof effect, "the others can grant locks");
+        snprintf(effect, sizeof effect, survey->lacks_quorum ? "too few servers are answering" : "the others can grant locks");
     else if (survey->grantable_ms >= 1000 && !servers_settings()->max_ttl_ms)
         snprintf(effect, sizeof effect, "requests for a ttl above %lld s wait", (long long)survey->grantable_ms / 1000);
     snprintf(text, HEADLINE_SIZE, "grace period on %zu of %zu server%s: %s%s", survey->in_grace, survey->count,

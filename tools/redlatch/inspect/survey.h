@@ -13,6 +13,7 @@ struct survey {
     struct table servers; /* a row for each server, or for each shard of a cluster */
     size_t count, failing, in_grace;
     int64_t grantable_ms; /* as look_grantable_ms, of the worst shard */
+    bool lacks_quorum;
 };
 
 /* Asks the servers, and changes nothing on them. survey_print or survey_say frees the result. */
