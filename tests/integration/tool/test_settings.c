@@ -250,6 +250,22 @@ static void a_wrong_flag_is_explained(void **state)
     check_output("or --fence-node");
 }
 
+static void a_fence_node_without_a_source_is_pointed_out(void **state)
+{
+    (void)state;
+    start_three(0, "fence_node = 2\n");
+    expect_status(0, "run", "job", "true");
+    check_output("fence_node has no effect");
+    output_with("doctor", "--config", config, "--samples=1");
+    check_output("fence_node has no effect");
+    says("", "run", "--config", config, "--fence=node", "other", "true");
+
+    start_three(0, "fence_node = 2\nfence = quorum\n");
+    says("", "run", "--config", config, "job", "true");
+    start_three(0, "fence_node = 0\n");
+    says("", "run", "--config", config, "job", "true");
+}
+
 static void bench_leaves_the_record_alone(void **state)
 {
     (void)state;
@@ -344,4 +360,5 @@ static void rivals_neither_hide_nor_repeat_the_outage(void **state)
 
 TOOL_MAIN(3, "settings", ts_test(every_command_takes_the_shared_settings), ts_test(rivals_neither_hide_nor_repeat_the_outage),
           ts_test(doctor_reports_the_outage), ts_test(elect_reports_the_outage), ts_test(the_flag_selects_the_server),
-          ts_test(a_wrong_flag_is_explained), ts_test(bench_leaves_the_record_alone))
+          ts_test(a_wrong_flag_is_explained), ts_test(bench_leaves_the_record_alone),
+          ts_test(a_fence_node_without_a_source_is_pointed_out))
