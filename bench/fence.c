@@ -93,13 +93,15 @@ static void five_near(struct bench *bench)
     nodes_close(&nodes);
 }
 
+#define OWN_PREFIX "rl:bench-%d:" /* with the number of servers: clients that share a canary must have the same ones */
+
 /* It has a prefix of its own, so that it records no designated server for an application on the servers of --urls. */
 static rl_client *designating_client(const struct nodes *nodes)
 {
     char prefix[32];
     rl_options options;
     rl_options_init(&options);
-    snprintf(prefix, sizeof prefix, "rl:bench-%d:", nodes->count); /* clients that share a canary must have the same servers */
+    snprintf(prefix, sizeof prefix, OWN_PREFIX, nodes->count);
     options.prefix = prefix;
     options.fence = RL_FENCE_NODE;
     return client_or_die(nodes->urls, &options);
@@ -155,6 +157,8 @@ static void designated_server(struct bench *bench, int count)
     comparison_free(&comparison);
     rl_lite_client_free(lite);
     rl_client_free(ours.client);
+    for (int i = 0; i < count; i++) /* Under the default prefix, the record would look like a held lock. */
+        freeReplyObject(redisCommand(nodes.control[i], "DEL " OWN_PREFIX "redlatch-designated:fence", count));
     nodes_close(&nodes);
 }
 
