@@ -1,0 +1,248 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Runs the preStop hooks of docs/operations.md, unedited, in the order in which Kubernetes stops a pod.
+
+usage: pod_hooks.py TOOL [CASE...]
+
+Each case has namespaces of its own, whose end stops its servers. In them are three pods on a bridge, each with its own network.
+A pod has two containers, Redis and a Sentinel. Each is process 1 of a PID namespace, which its hook enters.
+"""
+
+import concurrent.futures
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "compat"))
+from harness import PATIENCE_S, ROOT, SERVER, eventually, expect, expect_equal, output, run
+
+ISOLATED = ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
+URL = "redis+sentinel://:secret@headless:26379/mymaster?sentinels=3&sentinel_password=secret"
+TTL = "1h"  # Neither a lease nor a grace period ends during a case.
+
+
+def read_hooks():
+    """The command of each container that has a hook. A hook outside any container is that of Redis."""
+    block = re.search(r"```yaml\n([^`]*preStop:[^`]*)```", (ROOT / "docs/operations.md").read_text())[1]
+    hooks, container = {}, "redis"
+    for key, value in re.findall(r"^[ -]*(name|command): (.*)", block, re.MULTILINE):
+        if key == "name":
+            container = value
+        else:
+            hooks[container] = ["sh", "-c", json.loads(re.fullmatch(r'\[sh, -c, (".*")\]', value)[1])]
+    return hooks
+
+
+class Container:
+    def __init__(self, pod, name, settings):
+        self.pod, self.name, self.home = pod, name, Path(f"{pod.name}-{name}")
+        self.env = {"HOSTNAME": pod.name, "REDLATCH_CONFIG": str(Path("client.conf").resolve())}
+        self.home.mkdir()
+        (self.home / "conf").write_text("\n".join(["requirepass secret", "logfile log", *settings, ""]))
+
+    def start(self):
+        command = ["unshare", "--pid", "--mount-proc", "--fork", SERVER, "./conf"]
+        command += ["--sentinel"] if self.name == "sentinel" else []
+        self.process = subprocess.Popen([*self.pod.enter, *command], cwd=self.home, stderr=subprocess.PIPE, text=True)
+        eventually(lambda: self.ask("PING") == ["PONG"], self.home)
+        self.pid = int(output("pgrep", "-P", self.process.pid))
+
+    def ask(self, *command):
+        port = 26379 if self.name == "sentinel" else 6379
+        return run("redis-cli", "-h", self.pod.name, "-p", port, *command, env={"REDISCLI_AUTH": "secret"}).stdout.splitlines()
+
+    def run_hook(self, command):
+        enter = ["nsenter", "--target", self.pid, "--net", "--pid", "--mount"]
+        self.hook = run(*enter, *command, env=self.env, timeout=2 * PATIENCE_S)
+        print(f"{self.home}: the hook ended with {self.hook.returncode}\n{self.hook.stderr}", end="")
+
+    def terminate(self):
+        os.kill(self.pid, signal.SIGTERM)
+        self.stderr = self.process.communicate(timeout=PATIENCE_S)[1]
+        print(f"{self.home}: stopped\n{self.stderr}", end="")
+
+
+class Pod:
+    def __init__(self, number):
+        self.name, self.address = f"pod{number}", f"192.0.2.{number}"
+        network = Path(f"{self.name}.net").resolve()
+        network.touch()
+        output("unshare", f"--net={network}", "true")
+        self.enter = ["nsenter", f"--net={network}"]
+        for command in f"link add eth0 type veth peer name {self.name} netns 1", f"address add {self.address}/24 dev eth0":
+            output(*self.enter, "ip", *command.split())
+        for link in "lo", "eth0":
+            output(*self.enter, "ip", "link", "set", link, "up")
+        output("ip", "link", "set", self.name, "master", "pods", "up")
+
+        settings = ["masterauth secret", f"replica-announce-ip {self.name}", "repl-diskless-sync-delay 0"]
+        self.redis = Container(self, "redis", settings + (["replicaof pod1 6379"] if number > 1 else []))
+        settings = ["resolve-hostnames yes", "announce-hostnames yes", f"announce-ip {self.name}"]
+        settings += ["monitor mymaster pod1 6379 2", "auth-pass mymaster secret"]
+        self.sentinel = Container(self, "sentinel", [f"sentinel {each}" for each in settings])
+
+    def is_primary(self):
+        return self.redis.ask("ROLE")[:1] == ["master"]
+
+    def has_a_steady_vote(self):
+        """A Sentinel must have heard the others since its start (T14). Its uptime is in whole seconds, hence the margin."""
+        uptime = int(re.search(r"uptime_in_seconds:(\d+)", " ".join(self.sentinel.ask("INFO", "server")))[1])
+        ages = re.findall(r"last-hello-message (\d+)", " ".join(self.sentinel.ask("SENTINEL", "SENTINELS", "mymaster")))
+        return sum(int(ms) < 1000 * (uptime - 3) for ms in ages) == 2
+
+    def stop(self):
+        """The containers stop in parallel: each runs its hook, and then gets SIGTERM. One without a hook wins that race."""
+        hooks, containers = read_hooks(), [self.sentinel, self.redis]
+
+        def stop_container(container):
+            container.run_hook(hooks[container.name])
+            container.terminate()
+
+        for each in containers:
+            if each.name not in hooks:
+                each.terminate()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(stop_container, [each for each in containers if each.name in hooks]))
+
+
+def configure(url):
+    """Unlike REDLATCH_URLS, a config file can also give the hook a timeout that suits a busy machine."""
+    Path("client.conf").write_text(f"urls = {url}\nnode_timeout = 3s\n")
+
+
+def tool(*arguments):
+    return run("redlatch", *arguments, env={"REDLATCH_CONFIG": "./client.conf"})
+
+
+def expect_status(status, *arguments):
+    done = tool(*arguments)
+    expect_equal(done.returncode, status, f"redlatch {' '.join(arguments)} ({done.stderr.strip()})")
+    return done.stdout
+
+
+def deploy():
+    """Three pods that are ready for a handover, of which the first has the primary, and a held lock."""
+    for command in "link set lo up", "link add pods type bridge", "address add 192.0.2.254/24 dev pods", "link set pods up":
+        output("ip", *command.split())
+    pods = [Pod(number) for number in (1, 2, 3)]
+    names = [f"{pod.address} {name}\n" for pod in pods for name in (pod.name, "headless")]
+    Path("hosts").write_text("".join(["127.0.0.1 localhost\n", *names]))
+    output("mount", "--bind", "hosts", "/etc/hosts")
+    for pod in pods:
+        pod.redis.start()
+    # A Sentinel looks for replicas at its start, and then only every ten seconds.
+    eventually(lambda: sum("state=online" in line for line in pods[0].redis.ask("INFO", "replication")) == 2, "the replicas")
+    for pod in pods:
+        pod.sentinel.start()
+    await_sentinels(pods, pods[0])
+    configure(URL)
+    # Without this, a server that was first used less than one ttl ago has a grace period after any failover.
+    eventually(lambda: tool("trust", "--vouch", "--yes").returncode == 0, "the servers to be vouched for")
+    Path("token").write_text(expect_status(0, "lock", "-w", f"{PATIENCE_S}s", "-t", TTL, "held"))
+    eventually(lambda: tool("handover", "--check").returncode == 0, "a handover to be possible")
+    return pods
+
+
+def await_sentinels(pods, primary):
+    state = f"status=ok,address={primary.name}:6379,slaves=2,sentinels=3"
+    eventually(lambda: all(state in "".join(pod.sentinel.ask("INFO", "sentinel")) for pod in pods), f"Sentinels with {state}")
+    for pod in pods:
+        eventually(pod.has_a_steady_vote, f"the vote of {pod.name}")
+
+
+def stop_cleanly(pod):
+    pod.stop()
+    expect_equal(pod.redis.hook.returncode, 0, "the status of the hook of Redis")
+
+
+def check_locks():
+    """There is no grace period, and the held lock is still its holder's."""
+    expect_status(0, "lock", "-w", f"{PATIENCE_S}s", "-t", TTL, "new")
+    expect_status(75, "lock", "-n", "-t", TTL, "held")
+    expect_status(0, "extend", "--token-file", "token", "-t", TTL, "held")
+
+
+def successor(pods):
+    primaries = [pod for pod in pods[1:] if pod.is_primary()]
+    expect_equal(len(primaries), 1, "the number of primaries")
+    return primaries[0]
+
+
+def primary_stops(pods):
+    stop_cleanly(pods[0])
+    await_sentinels(pods[1:], successor(pods))
+    check_locks()
+
+
+def primary_stops_while_a_sentinel_is_gone(pods):
+    """The handover needs the pod's own Sentinel for a majority. Clients then have none until the Sentinels are back."""
+    pods[1].sentinel.terminate()
+    stop_cleanly(pods[0])
+    primary = successor(pods)
+    for pod in pods[:2]:
+        pod.sentinel.start()
+    await_sentinels(pods, primary)
+    check_locks()
+
+
+def replica_stops(pods):
+    stop_cleanly(pods[1])
+    expect(pods[0].is_primary(), "the primary has changed")
+    check_locks()
+
+
+def hook_fails(pods):
+    redis = pods[0].redis
+    configure(URL.replace(":secret@", ":wrong@"))
+    pods[0].stop()
+    expect_equal(redis.hook.returncode, 77, "the status of the hook of Redis")
+    expect("WRONGPASS" in redis.stderr, f"the reason is not in the container's log: {redis.stderr!r}")
+
+
+CASES = {case.__name__: case for case in (primary_stops, primary_stops_while_a_sentinel_is_gone, replica_stops, hook_fails)}
+
+
+def run_case(name):
+    with tempfile.TemporaryDirectory(prefix="redlatch-pods.") as directory:
+        home, server = Path(directory), Path(shutil.which(SERVER)).absolute()
+        (home / "redlatch").symlink_to(Path(sys.argv[1]).resolve(strict=True))
+        # As in an image, the hooks find the server's own redis-cli. RESOLV_MULTI gives a name all its addresses in /etc/hosts.
+        env = {"PATH": f"{home}:{server.parent}:{os.environ['PATH']}", "RL_TEST_SERVER": str(server), "RESOLV_MULTI": "on"}
+        done = run(*ISOLATED, f"--wd={home}", sys.executable, Path(__file__).resolve(), "--inside", name, env=env)
+        if done.returncode == 0:
+            print(f"ok: {name}")
+        else:
+            logs = run("tail", "-n", 12, *sorted(home.glob("*/log"))).stdout
+            print(f"{logs}\n{done.stdout}{done.stderr}[  FAILED  ] {name}")
+        return done.returncode == 0
+
+
+def skip(reason):
+    print(f"SKIP: {reason}")
+    sys.exit(77)
+
+
+def main():
+    if sys.argv[1] == "--inside":
+        expect_equal(os.getpid(), 1, "the pid in the case's namespace")
+        CASES[sys.argv[2]](deploy())
+        return
+    for program in SERVER, "redis-cli", "unshare", "nsenter", "ip", "mount", "pgrep":
+        if not shutil.which(program):
+            skip(f"{program} is not installed")
+    probe = run(*ISOLATED, "sh", "-c", "ip link add type bridge && ip link add type veth")
+    if probe.returncode != 0:
+        skip(f"this machine allows no namespaces with a bridge ({' '.join(probe.stderr.split())})")
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        passed = list(pool.map(run_case, sys.argv[2:] or CASES))
+    sys.exit(not all(passed))
+
+
+if __name__ == "__main__":
+    main()
