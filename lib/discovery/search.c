@@ -41,14 +41,14 @@ void rli_search_cluster(struct rli_sources *sources, rli_instant now)
         ask_addresses_of_seeds(sources, now);
 }
 
-/* Does the poll ask this Sentinel already, under its id or at an address that a seed's name has? */
+/* Is this Sentinel being asked already, under its id or at an address that a seed's name has? */
 static bool is_asked(const struct rli_sources *sources, const struct rli_primary *sentinel)
 {
     struct rli_address address = {0};
 
     (void)rli_address_numeric(sentinel->host, sentinel->port, &address);
     for (const struct rli_source *source = sources->first; source; source = source->next) {
-        bool awaited = source->named_in == sources->poll && source->done_in != sources->poll;
+        bool awaited = source->request.state != RLI_REQUEST_IDLE; /* An earlier poll may have waited for it in vain. */
 
         if (source->member && strcmp(source->id, sentinel->id) == 0)
             return true;
