@@ -268,6 +268,22 @@ static void faults_before_the_prompt(void **state)
     check_output("waiting to begin");
 }
 
+/* The other two URLs grant locks, so the prompt comes while the primary's new canary is less than a second old (T4). */
+static void loss_behind_sentinel_before_the_prompt(void **state)
+{
+    ts_deployment *d = ts_sentinel_start(&(ts_deployment_options){0});
+    ts_server *two[] = {ts_server_start(NULL), ts_server_start(NULL)};
+    char urls[1024];
+
+    (void)state;
+    snprintf(urls, sizeof urls, "%s,%s,%s", ts_server_url(two[0]), ts_server_url(two[1]), d->url);
+    use_servers(urls);
+    ts_ok(ts_primary_at(d, 0), "FLUSHALL");
+    begin(urls, "--ttl", "30s", "--node-timeout", "10s");
+    await_rounds(two[0], 8);
+    interrupt_and_expect(BUSY, "No failover was noticed");
+}
+
 static void stall(void **state)
 {
     ts_server *own = ts_server_start(NULL);
@@ -407,6 +423,7 @@ int main(int argc, char **argv)
         ts_test(no_event_on_one_server),
         ts_test(no_event_behind_sentinel),
         ts_test(no_event_in_a_cluster),
+        ts_test(loss_behind_sentinel_before_the_prompt),
     };
     bool quick = argc > 1 && strcmp(argv[1], "--quick") == 0;
 
