@@ -47,37 +47,45 @@ static struct rli_primary host_of_source(const struct rli_source *source)
     return server;
 }
 
-/* A seed with one address for several Sentinels may be a load balancer, whose next connection leads to another of them. */
-static struct rli_sentinel_route route_to_member(const struct rli_sources *sources, const struct rli_source *member)
+/* Gives a member its announced address, or appends a Sentinel that may only have missed the polls. Returns the new count. */
+static uint32_t add_announced(const struct rli_known_sentinel *other, bool any_missing, struct rli_sentinel_route *routes,
+                              uint32_t count)
 {
-    const struct rli_url *url = sources->voter->url;
-    const struct rli_node *node = member->node;
-    bool may_be_balanced = member->listed && node->address_count == 1 && url->host_count < url->sentinels;
-    struct rli_sentinel_route route = {host_of_source(member), node->url->pinned ? *node->url->pinned : node->worked};
+    uint32_t i = 0;
 
-    for (const struct rli_source *peer = sources->first; peer && may_be_balanced; peer = peer->next)
-        for (uint32_t i = 0; peer->member && !peer->listed && i < peer->queries->others.count; i++)
-            if (strcmp(peer->queries->others.known[i].server.id, member->id) == 0)
-                return (struct rli_sentinel_route){.server = peer->queries->others.known[i].server};
-    memcpy(route.server.id, member->id, sizeof member->id);
-    return route;
+    while (i < count && strcmp(routes[i].server.id, other->server.id) != 0)
+        i++;
+    if (i < count)
+        routes[i].server = other->server;
+    else if (any_missing && !other->down && count < RLI_MAX_URL_HOSTS)
+        routes[count++] = (struct rli_sentinel_route){.server = other->server};
+    return count;
 }
 
 uint32_t rli_voter_sentinels(const struct rli_voter *voter, struct rli_sentinel_route ret[RLI_MAX_SENTINEL_ROUTES])
 {
-    const struct rli_discovery *d = voter->state;
+    const struct rli_source *first = ((const struct rli_discovery *)voter->state)->sources.first;
+    const struct rli_url *url = voter->url;
     uint32_t count = 0;
 
-    for (const struct rli_source *source = d->sources.first; source && count < RLI_MAX_URL_HOSTS; source = source->next)
-        if (voter->url->sentinels && source->member)
-            ret[count++] = route_to_member(&d->sources, source);
-    for (const struct rli_source *seed = d->sources.first; seed && seed->listed; seed = seed->next) {
+    for (const struct rli_source *source = first; source && url->sentinels && count < RLI_MAX_URL_HOSTS; source = source->next) {
+        if (!source->member)
+            continue;
+        ret[count] = (struct rli_sentinel_route){host_of_source(source), host_of_source(source), source->node->worked};
+        memcpy(ret[count++].server.id, source->id, sizeof source->id);
+    }
+    const uint32_t members = count;
+    for (const struct rli_source *source = first; source && url->host_count < url->sentinels; source = source->next)
+        for (uint32_t i = 0; source->member && i < source->queries->others.count; i++)
+            count = add_announced(&source->queries->others.known[i], members < url->sentinels, ret, count);
+    for (const struct rli_source *seed = first; seed && seed->listed; seed = seed->next) {
+        struct rli_sentinel_route route = {.server = host_of_source(seed)};
         bool is_new = true;
 
         for (uint32_t i = 0; i < count; i++)
-            is_new &= ret[i].server.port != seed->node->url->port || strcmp(ret[i].server.host, seed->node->url->host) != 0;
+            is_new &= !rli_same_host(&route.server, &ret[i].polled) && !rli_same_host(&route.server, &ret[i].server);
         if (is_new)
-            ret[count++] = (struct rli_sentinel_route){.server = host_of_source(seed)};
+            ret[count++] = route;
     }
     return count;
 }

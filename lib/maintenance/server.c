@@ -72,12 +72,29 @@ static bool await(struct rli_server *server)
     return rli_blame(server->m, server->name, rli_session_failure(session));
 }
 
-static const struct rli_address *pinned_address(const struct rli_maintenance *m, const char *id)
+/* A load balancer can lead each connection to another Sentinel, so the id decides. */
+static bool reach_sentinel(struct rli_server *server, const char *id, const struct rli_primary *host,
+                           const struct rli_address *pinned)
 {
-    for (uint32_t i = 0; i < m->sentinel_count; i++)
-        if (m->sentinels[i].pinned.size && strcmp(m->sentinels[i].server.id, id) == 0)
-            return &m->sentinels[i].pinned;
-    return NULL;
+    rli_session_open(&server->session, server->m->voter, RLI_TARGET_SENTINEL, host, pinned, rli_now());
+    return rli_server_call(server, "SENTINEL", "MYID", NULL) &&
+           (strcmp(rli_server_text(server, 0), id) == 0 ||
+            rli_give_reason(server->m, "%s: another Sentinel answers at this address", server->name));
+}
+
+static bool open_discovered(struct rli_server *server, const struct rli_primary *sentinel)
+{
+    for (uint32_t i = 0; i < server->m->sentinel_count; i++) {
+        const struct rli_sentinel_route *route = &server->m->sentinels[i];
+
+        if (!route->polled.port || strcmp(route->server.id, sentinel->id) != 0)
+            continue;
+        bool reached = reach_sentinel(server, sentinel->id, &route->polled, route->pinned.size ? &route->pinned : NULL);
+        if (reached || rli_same_host(&route->polled, sentinel))
+            return reached;
+        rli_server_close(server);
+    }
+    return reach_sentinel(server, sentinel->id, sentinel, NULL);
 }
 
 bool rli_server_open(struct rli_server *server, struct rli_maintenance *m, enum rli_target target,
@@ -88,7 +105,9 @@ bool rli_server_open(struct rli_server *server, struct rli_maintenance *m, enum 
         rli_name_address(address, server->name);
     else
         rli_url_endpoint(m->voter->url, server->name);
-    rli_session_open(&server->session, m->voter, target, address, address ? pinned_address(m, address->id) : NULL, rli_now());
+    if (target == RLI_TARGET_SENTINEL && address && *address->id)
+        return open_discovered(server, address);
+    rli_session_open(&server->session, m->voter, target, address, NULL, rli_now());
     return await(server);
 }
 

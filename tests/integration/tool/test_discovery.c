@@ -18,13 +18,14 @@ static void deploy_discovered(bool by_name)
 }
 
 /* It answers a poll long after the others have made a majority. */
-static void move_far_away(ts_server *source)
+static ts_proxy *move_far_away(ts_server *source)
 {
     const ts_member *member = ts_member_of(d, source);
     ts_proxy *relay = ts_proxy_start("127.0.0.1", member->own_port);
 
     ts_proxy_delay(relay, TS_DOWN, 400);
     ts_router_forward(d->router, member->port, __builtin_ctz(ts_host(d, source)), ts_proxy_port(relay));
+    return relay;
 }
 
 /* The URL's host leads the polls to the first Sentinel, and all later connections to the second. */
@@ -89,9 +90,12 @@ static void expect_no_second_failover(struct tool tool)
     expect_output(69, "shows a failover under way");
 }
 
+/* The Sentinels may not list each other, so only the URL leads to them. */
 static void a_far_sentinel_fails_over(bool by_name)
 {
     deploy_discovered(by_name);
+    for (int i = 0; i < d->options.sentinels && has_subcommand_acls(); i++)
+        ts_ok(ts_sentinel_at(d, i), "ACL SETUSER default -sentinel|sentinels");
     move_far_away(ts_sentinel_at(d, 2));
     begin_a_stuck_failover(ts_sentinel_at(d, 2));
     expect_no_second_failover(start("handover", "--node-timeout", "5s"));
@@ -107,6 +111,16 @@ static void a_far_discovered_sentinel_fails_over(void **state)
 {
     (void)state;
     a_far_sentinel_fails_over(BY_NAME);
+}
+
+/* A garbled reply ends each connection of the polls, while the tool's own questions are answered. */
+static void a_sentinel_that_misses_the_polls_fails_over(void **state)
+{
+    (void)state;
+    deploy_discovered(BY_NAME);
+    ts_proxy_answer(move_far_away(ts_sentinel_at(d, 2)), "SENTINEL SENTINELS", -1, "?\r\n");
+    begin_a_stuck_failover(ts_sentinel_at(d, 2));
+    expect_no_second_failover(start("handover", "--node-timeout", "5s"));
 }
 
 static void a_sentinel_behind_a_load_balancer_fails_over(void **state)
@@ -205,6 +219,16 @@ static void the_last_sentinel_behind_a_load_balancer_counts_once(void **state)
     expect_one_to_be_no_majority(start_behind_a_load_balancer());
 }
 
+static void the_last_sentinel_counts_once_for_two_seeds(void **state)
+{
+    const char *url = "redis+sentinel://" SEED_NAME ":1," SEED_NAME ":2/" TS_SERVICE "?sentinels=3";
+    (void)state;
+
+    deploy_with_a_lagging_replica(BY_NAME);
+    set_seed_ports((const int[]){sentinel_port(d, 1), 0});
+    expect_one_to_be_no_majority(start("handover", "--node-timeout", "5s", "--urls", url));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,8 +242,10 @@ int main(void)
         ts_test(a_far_discovered_sentinel_ends_the_pause),
         ts_test(the_last_sentinel_of_a_name_counts_once),
         ts_test(the_last_sentinel_behind_a_load_balancer_counts_once),
+        ts_test(the_last_sentinel_counts_once_for_two_seeds),
+        ts_test(a_sentinel_that_misses_the_polls_fails_over),
     };
 
     ts_need_server();
-    return ts_run_spread(5, "tool/discovery", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
+    return ts_run_spread(6, "tool/discovery", tests, sizeof tests / sizeof *tests, skip_old_servers, stop_server);
 }

@@ -26,6 +26,8 @@ static enum failover_result judge_request(struct shard *shard, bool accepted)
 /* Without a majority of the Sentinels no lock is renewed anyway, so doubt costs nothing then. */
 static bool another_may_be_under_way(struct shard *shard)
 {
+    const struct rli_url *url = shard->m.url;
+    const bool is_complete = url->host_count == rli_url_sentinel_count(url) && shard->m.sentinel_count == url->host_count;
     uint32_t answers = 0;
 
     for (uint32_t i = 0; i < shard->m.sentinel_count; i++) {
@@ -35,9 +37,10 @@ static bool another_may_be_under_way(struct shard *shard)
             continue;
         if (shows_failover(shard))
             return true;
-        answers += *sentinel.id || !shard->m.url->sentinels; /* A mere seed may lead to one that has been counted. */
+        /* Unless the URL lists exactly the Sentinels, its hosts may lead to one that has been counted. */
+        answers += *sentinel.id || is_complete;
     }
-    return shard->history_changed || answers <= rli_url_sentinel_count(shard->m.url) / 2;
+    return shard->history_changed || answers <= rli_url_sentinel_count(url) / 2;
 }
 
 /* Once a replica may be promoted, the old primary would lose every write that it acknowledges, so the pause must go on. */
