@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# The cases of systemd.sh, which runs this script in its container. After each of them Redis must be up with its data, and a held
+# The drop-in's cases, which systemd.sh runs in its container. After each of them Redis must be up with its data, and a held
 # lock must still be refused.
 set -euo pipefail
 [ "$(cat /run/systemd/container)" = redlatch-test ] || exit 2
@@ -123,4 +123,4 @@ printf '%s\n' '[Service]' "ExecStartPost=-/usr/bin/redlatch doctor --quiet --sam
     ExecPaths=/usr/bin/redlatch >$drop_ins/redlatch.conf
 configure
 restart grace 'the drop-in of 0.3'
-echo 'all cases passed'
+echo 'drop_in: passed'
