@@ -35,7 +35,7 @@ INTERFACES = {
     "election": {"office.h"},
     "deadlock": set(),
     "io": {"io.h"},
-    "discovery": {"admin.h", "slot_map.h"},
+    "discovery": {"admin.h", "sentinel_route.h", "slot_map.h"},
     "check": set(),
     "metrics": set(),
     "config": set(),
