@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* sentinels.c - Sentinels that the client discovers (T14), and the Sentinel that leads a failover (T15). */
 #include "common.h"
-#include "net.h"
+#include "proxy.h"
 #include "resolver.h"
 
 #include "redlatch_log.h"
@@ -131,7 +131,7 @@ static void expect_first_try_beside(const ts_deployment *d, int silent)
         ports[(place + 1) % 3] = port_of_sentinel(d, 1);
         ports[(place + 2) % 3] = port_of_sentinel(d, 2);
         resolve_seed_name_to(ports);
-        rl_client *client = strict_client(url_by_name("?sentinels=3"), 2 * (int64_t)TIMEOUT_MS);
+        rl_client *client = strict_client(url_by_name(strchr(d->url, '?')), 2 * (int64_t)TIMEOUT_MS);
         int64_t began = ts_mono_ms();
         ts_equal(rl_release(taken(client, "x", LONG)), RL_OK);
         ts_took(ts_mono_ms() - began, 0, TIMEOUT_MS * 3 / 2 + ts_held_up_ms());
@@ -141,9 +141,11 @@ static void expect_first_try_beside(const ts_deployment *d, int silent)
 
 static void a_stale_address_fails_no_try_lock(bool cluster)
 {
-    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true});
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.discovered = true, .sentinel_password = "pw"});
+    ts_proxy *stale = ts_proxy_to(ts_sentinel_at(d, 0));
+    ts_proxy_ignore(stale, true); /* The login hangs. A kernel might end a hanging connect before the client does. */
     vouch_for(d->url, NULL);
-    expect_first_try_beside(d, ts_void_port(ts_void_start()));
+    expect_first_try_beside(d, ts_proxy_port(stale));
 }
 
 /* It accepts connections, and the others go on announcing it, even beside its replacement. */
