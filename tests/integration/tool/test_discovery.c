@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_discovery.c - with ?sentinels=N, `handover` asks every Sentinel, counts each once, and depends on none (T14). */
 #include "handover.h"
-#include "net.h"
 #include "proxy.h"
 
 #if TS_TLS
@@ -55,7 +54,9 @@ static void the_first_address_is_stale(void **state)
 {
     (void)state;
     deploy_discovered(BY_NAME);
-    set_seed_ports((const int[]){ts_void_port(ts_void_start()), sentinel_port(d, 0), sentinel_port(d, 1), 0});
+    ts_proxy *stale = ts_proxy_to(ts_sentinel_at(d, 2));
+    ts_proxy_ignore(stale, true);
+    set_seed_ports((const int[]){ts_proxy_port(stale), sentinel_port(d, 0), sentinel_port(d, 1), 0});
     expect_a_handover();
 }
 
