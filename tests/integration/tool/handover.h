@@ -4,8 +4,8 @@
 #define RLT_HANDOVER_H
 
 #include "deployment.h"
+#include "handover_url.h"
 #include "maintenance.h"
-#include "sentinel_url.h"
 
 static ts_deployment *d;
 static ts_server *primary, *replica, *third; /* These are the servers of the shard that has SLOT. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* sentinel_url.h - gives a deployment's URL the forms with ?sentinels=N, for the programs that a test starts. */
-#ifndef RLT_SENTINEL_URL_H
-#define RLT_SENTINEL_URL_H
+/* handover_url.h - gives a deployment's URL the forms with ?sentinels=N, for the programs that a test starts. */
+#ifndef RLT_HANDOVER_URL_H
+#define RLT_HANDOVER_URL_H
 
 #include "../topology/resolver.h"
 #include "deployment.h"
