@@ -11,7 +11,7 @@ from pathlib import Path
 
 from harness import PATIENCE_S, Sentinel, Servers, background, eventually, expect, expect_equal, output, ports, run
 
-SAMPLES = {"TIME": "2s", "SIGNAL": "TERM", "N": "1", "K": "2", "URLS": "redis://127.0.0.1", "ID": "0123456789abcdef"}
+SAMPLES = {"TIME": "2s", "SIGNAL": "TERM", "N": "1", "INDEX": "1", "K": "2", "URLS": "redis://127.0.0.1", "ID": "0123456789abcdef"}
 CONFIG = "prefix = app:\nquorum = 2\nfence = quorum\nfence_node = 1\ntrust = auto\nmax_ttl_ms = 90000\ndrift_ppm = 20000\n"
 CONFIG += "node_timeout_ms = 10000  # a comment\n"
 # A value other than the default for each config key. A key that is not listed gets 1234.
