@@ -19,6 +19,7 @@ struct rli_admission {
 enum rli_acquire_state {
     RLI_ACQUIRE_NEW,
     RLI_ACQUIRE_CONNECTING, /* A new client reads from every server, to learn which of them keeps the queue (SG5). */
+    RLI_ACQUIRE_LOCATING,   /* A refused writer waits for the remaining handshakes, to learn the same (S4.14). */
     RLI_ACQUIRE_PLACING,    /* A request for a queue entry is under way. Repeating it is how a waiter looks at the lock. */
     RLI_ACQUIRE_QUEUED,     /* The entry waits for a message or for its next check. A timer always runs (S4.4). */
     RLI_ACQUIRE_LINED_UP,   /* Another waiter of this client has the entry, and calls us when it is done. */
@@ -46,7 +47,8 @@ struct rli_acquire {
     int verdict; /* of the last attempt that ran to its end, or RLI_UNDECIDED */
     struct rli_admission admission;
     struct rli_split_vote split;
-    rli_instant last_start; /* no attempt starts later */
+    rli_instant last_start;   /* no attempt starts later */
+    rli_instant locate_until; /* LOCATING ends then. This is 0 before the first refusal, and RLI_GONE from the first entry on. */
     rli_instant wake;
     uint32_t to_clean; /* servers whose answers to the cleanup are awaited */
     uint32_t repeated; /* servers for whose dead connection or changed canary an attempt was repeated already */

@@ -120,6 +120,7 @@ struct rli_input {
     uint32_t resent;           /* nodes whose request is being sent a second time, after their connection broke */
     uint32_t queueable;        /* nodes that may keep a queue for us now */
     uint32_t mute;             /* ... but could not wake us */
+    uint32_t unidentified;     /* nodes whose first handshake is still to come, so their rank in S4.13 is unknown */
     uint32_t congested;        /* nodes whose connection has no room for another request of an acquisition ... */
     uint32_t unusable;         /* ... or would refuse it at once; both are 0 if no connection is near its limit */
     uint32_t late_answers;     /* how many this client has had from nodes that it needs */

@@ -126,6 +126,7 @@ static void send_entry(struct rli_acquire *m, bool due, rli_instant now, struct 
 
     rli_waiter_set_state(w, RLI_WAITER_QUEUED);
     m->state = RLI_ACQUIRE_PLACING;
+    m->locate_until = RLI_GONE;
     m->wake = rli_min(rli_add(now, timeout), wait_limit(m, now));
     w->entry.go_pending = w->entry.check_due = false;
     w->entry.expires = rli_add(now, rli_longest_poll(m->terms) + timeout);
@@ -141,6 +142,22 @@ void rli_acquire_look(struct rli_acquire *m, bool due, rli_instant now, struct r
 {
     if (!defer_request(m, due ? RLI_NEXT_DUE_LOOK : RLI_NEXT_LOOK, rli_bit(m->waiter.entry.node), now, out))
         send_entry(m, due, now, out);
+}
+
+/* Readers ask only the queue's server, and would pass an entry on any other (S4.14). Returns true if a writer puts off its first
+ * entry, because a server that is still connecting may be that one. No event tells of a handshake, so the timer polls. */
+bool rli_acquire_await_handshakes(struct rli_acquire *m, rli_instant now)
+{
+    const struct rli_input *in = m->admission.input;
+    bool behind_list = false;
+
+    for (uint32_t i = 0; i < m->terms->nodes; i++)
+        behind_list |= m->waiter.survey.holders[i] == RLI_HOLDER_LIST;
+    if (!behind_list || m->waiter.settings.shared || !(in->unidentified & in->queueable) || now >= m->locate_until)
+        return false;
+    m->state = RLI_ACQUIRE_LOCATING;
+    m->wake = rli_min(rli_add(now, 2 * RLI_MS), m->locate_until);
+    return true;
 }
 
 /* Asks for an entry, or lines up behind this client's first waiter. Returns false, and does nothing, if no server keeps a queue. */

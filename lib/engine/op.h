@@ -137,6 +137,7 @@ struct rli_engine { /* what the operations of a client work with; the functions 
     struct rli_crowds shared_crowds;   /* waiters for read locks and permits, each with a queue entry of its own */
     uint64_t identities[RL_MAX_NODES]; /* of the nodes' servers, the same in every client ... */
     uint8_t queue_order[RL_MAX_NODES]; /* ... and the nodes sorted by them: the first that is able keeps the queues */
+    uint32_t identified;               /* nodes that have completed a handshake */
     uint32_t queueless;                /* nodes that have refused to keep a queue on their present connection */
     struct rli_heap timers;            /* of operations */
     size_t op_count;                   /* allocated */
