@@ -121,6 +121,12 @@ static inline bool has_subcommand_acls(void)
     return strtol(ts_info(server, "redis_version"), NULL, 10) >= 7;
 }
 
+static inline void need_a_pause(void)
+{
+    if (is_valkey_9() || !has_subcommand_acls())
+        skip();
+}
+
 static inline void expect_output(int status, const char *text)
 {
     if (output_end != status || !strstr(output, text))

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_discovery.c - with ?sentinels=N, `handover` asks every Sentinel, counts each once, and depends on none (T14). */
+#include "application.h"
 #include "handover.h"
 #include "proxy.h"
 
@@ -16,14 +17,21 @@ static void deploy_discovered(bool by_name)
     discover_sentinels(d, by_name);
 }
 
-/* It answers a poll long after the others have made a majority. */
-static ts_proxy *move_far_away(ts_server *source)
+static ts_proxy *put_behind_a_relay(ts_server *source)
 {
     const ts_member *member = ts_member_of(d, source);
     ts_proxy *relay = ts_proxy_start("127.0.0.1", member->own_port);
 
-    ts_proxy_delay(relay, TS_DOWN, 400);
     ts_router_forward(d->router, member->port, __builtin_ctz(ts_host(d, source)), ts_proxy_port(relay));
+    return relay;
+}
+
+/* It answers a poll long after the others have made a majority. */
+static ts_proxy *move_far_away(ts_server *source)
+{
+    ts_proxy *relay = put_behind_a_relay(source);
+
+    ts_proxy_delay(relay, TS_DOWN, 400);
     return relay;
 }
 
@@ -164,8 +172,7 @@ static void an_announced_sentinel_fails_over_with_tls(void **state)
 
 static void deploy_with_a_lagging_replica(bool by_name)
 {
-    if (is_valkey_9() || !has_subcommand_acls())
-        skip();
+    need_a_pause();
     deploy_discovered(by_name);
     cut_off(primary, replica);
 }
@@ -230,6 +237,78 @@ static void the_last_sentinel_counts_once_for_two_seeds(void **state)
     expect_one_to_be_no_majority(start("handover", "--node-timeout", "5s", "--urls", url));
 }
 
+/* ---- The chosen Sentinel is hard to reach ---------------------------------------------------- */
+
+#define ANOTHER_ID "$40\r\n0123456789012345678901234567890123456789\r\n"
+
+/* The address acts as a load balancer whose next connections lead to another Sentinel, to a dead backend, and to the other again. */
+static void a_load_balancer_is_dialed_again(void **state)
+{
+    (void)state;
+    deploy_discovered(LISTED);
+    ts_proxy *balancer = put_behind_a_relay(ts_sentinel_at(d, 0));
+    ts_proxy_fault(balancer, "SENTINEL REPLICAS", 0, TS_HOLD, 0);
+    struct tool tool = start("handover", "--check", "--node-timeout", "5s");
+    assert_true(ts_proxy_wait_held(balancer, 1, SOON));
+    ts_proxy_fault(balancer, "SENTINEL MYID", 1, TS_RESET_BEFORE, 0);
+    ts_proxy_answer(balancer, "SENTINEL MYID", 10, ANOTHER_ID);
+    ts_proxy_unhold(balancer);
+    await_end(&tool);
+    expect_output(0, "would work");
+    ts_check(!strstr(output, "another Sentinel"), "%s", output);
+    ts_equal(ts_proxy_seen(balancer).pending_faults, 0);
+}
+
+/* Returns with the tool's CLIENT PAUSE held in the relay. The first Sentinel is the chosen one. */
+static struct tool hold_the_pause(ts_proxy **ret_relay)
+{
+    *ret_relay = put_behind_a_relay(primary);
+    ts_proxy_fault(*ret_relay, "CLIENT PAUSE", 1, TS_HOLD, 0); /* The first is a probe. */
+    struct tool tool = start("handover", "--node-timeout", "5s");
+    assert_true(ts_proxy_wait_held(*ret_relay, 1, 2L * SOON));
+    return tool;
+}
+
+static void an_unsent_request_is_repeated(void **state)
+{
+    ts_proxy *relay;
+    (void)state;
+
+    need_a_pause();
+    deploy_discovered(LISTED);
+    ts_proxy *leader = put_behind_a_relay(ts_sentinel_at(d, 0));
+    struct tool tool = hold_the_pause(&relay);
+    for (int i = 0; i < 2; i++)
+        ts_proxy_fault(leader, "SENTINEL MYID", 0, TS_RESET_BEFORE, 0);
+    ts_proxy_unhold(relay);
+    await_end(&tool);
+    expect_output(0, "nothing was lost");
+    ts_equal(ts_proxy_seen(leader).pending_faults, 0);
+}
+
+/* Somebody else has asked that Sentinel for a failover, of which the other two know nothing yet. */
+static void the_pause_is_kept_for_an_unreached_leader(void **state)
+{
+    ts_proxy *relay;
+    (void)state;
+
+    need_a_pause();
+    deploy_discovered(LISTED);
+    ts_proxy *leader = put_behind_a_relay(ts_sentinel_at(d, 0));
+    start_application((ts_server *[]){primary, replica, NULL});
+    int first_write = await_application(primary);
+    struct tool tool = hold_the_pause(&relay);
+    ts_proxy_refuse(leader, true);
+    begin_a_stuck_failover(ts_sentinel_at(d, 0));
+    ts_proxy_unhold(relay);
+    await_text(&tool, "warning: ");
+    ts_equal(calls_of(primary, "client|unpause"), 0);
+    ts_ok(replica, "REPLICAOF NO ONE"); /* That failover goes on. */
+    await_end(&tool);
+    expect_output(0, "was lost");
+    ts_equal(lost_writes(replica, first_write), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +324,9 @@ int main(void)
         ts_test(the_last_sentinel_behind_a_load_balancer_counts_once),
         ts_test(the_last_sentinel_counts_once_for_two_seeds),
         ts_test(a_sentinel_that_misses_the_polls_fails_over),
+        ts_test(a_load_balancer_is_dialed_again),
+        ts_test(an_unsent_request_is_repeated),
+        ts_test(the_pause_is_kept_for_an_unreached_leader),
     };
 
     ts_need_server();
