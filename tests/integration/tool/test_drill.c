@@ -127,6 +127,25 @@ static void flush_under_strict(void **state)
     expect_pause(8000);
 }
 
+/* The canary that the application writes dates the loss, within milliseconds of the prompt. */
+static void flush_behind_sentinel_right_after_the_prompt(void **state)
+{
+    ts_deployment *d = ts_sentinel_start(&(ts_deployment_options){0});
+    ts_server *primary = ts_primary_at(d, 0);
+
+    (void)state;
+    use_servers(d->url);
+    struct tool application =
+        start("bench", "--clients", "1", "--hold", "3ms", "--ttl", "8s", "--trust", "strict", "--duration", "5m");
+    for (int run = 0; run < 2; run++) {
+        begin(d->url, "--trust", "strict", "--ttl", "8s", "--duration", "40s");
+        ts_ok(primary, "FLUSHALL");
+        expect(0, "grace period on");
+    }
+    kill(application.child.pid, SIGKILL);
+    ts_equal(end_of(&application), -SIGKILL);
+}
+
 /* ---- overlap ---- */
 
 static void lagging_replica_under_trust_all(void **state)
@@ -412,6 +431,7 @@ int main(int argc, char **argv)
         ts_test(crash_behind_sentinel),
         ts_test(crash_of_one_of_three),
         ts_test(flush_under_strict),
+        ts_test(flush_behind_sentinel_right_after_the_prompt),
         ts_test(lagging_replica_under_trust_all),
         ts_test(new_connections_reach_a_promoted_replica),
         ts_test(faults_before_the_prompt),
