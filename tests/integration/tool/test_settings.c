@@ -259,6 +259,8 @@ static void a_fence_node_without_a_source_is_pointed_out(void **state)
     output_with("doctor", "--config", config, "--samples=1");
     check_output("fence_node has no effect");
     says("", "run", "--config", config, "--fence=node", "other", "true");
+    expect_status(1, "elect", "--show", "office");
+    ts_check(!strstr(output, "fence_node"), "%s", output);
 
     start_three(0, "fence_node = 2\nfence = quorum\n");
     says("", "run", "--config", config, "job", "true");
