@@ -347,6 +347,7 @@ static void unnoticed_failover(void **state)
     ts_ok(replica, "REPLICAOF NO ONE");
     await_locks(replica, 50);
     interrupt_and_expect(BUSY, "clients cannot detect it");
+    check_output("Planned maintenance");
     check_output("+info");
 }
 
