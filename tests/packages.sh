@@ -30,6 +30,7 @@ package_there() {
     abigail-tools) command -v abidiff ;;
     lua-check) command -v luacheck ;;
     python3-venv) /usr/bin/python3 -c 'import ensurepip' ;;
+    python3-yaml) /usr/bin/python3 -c 'import yaml' ;;
     debhelper) command -v dh ;;
     dpkg-dev) command -v dpkg-buildpackage ;;
     ninja-build) command -v ninja ;;

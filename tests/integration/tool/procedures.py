@@ -50,6 +50,8 @@ class Server:
         """Sends the commands that the step quotes, and waits for the fields of INFO that it quotes."""
         for command in re.findall(r"`((?:CONFIG|REPLICAOF) .*?)`", step):
             expect_equal(ask(self.socket, *command.split()), "OK", command)
+        for setting in re.findall(r"`([^`]*)` in the config file", step):
+            self.config.write_text(f"{self.config.read_text()}{setting}\n")
         fields = set(re.findall(r"`(\w+:\w+)`", step))
         eventually(lambda: fields <= set(ask(self.socket, "INFO").split()), fields)
 
@@ -97,7 +99,25 @@ def turn_on_persistence(stack):
     fleet.check()
 
 
+def remove_a_rename(stack):
+    """This follows the advice of doctor, after another program has written with the new name."""
+    rename = "rename-command SET PUT"
+    server = Server(stack, "appendonly yes", rename)
+    expect_equal(ask(server.socket, "PUT", "customer", "data"), "OK", "the application's write")
+    doctor = [sys.argv[1], "doctor", "--samples", "1", "--node-timeout", "5s", "--urls", f"unix://{server.socket}"]
+    advice = run(*doctor).stdout
+    expect("rename-command" in advice, advice)
+    if "BGREWRITEAOF" in advice:
+        ask(server.socket, "BGREWRITEAOF")
+        server.follow("`aof_rewrite_in_progress:0` `aof_rewrite_scheduled:0` `aof_last_bgrewrite_status:ok`")
+    server.config.write_text(server.config.read_text().replace(rename, ""))
+    server.kill()
+    server.start()
+    expect_equal(ask(server.socket, "GET", "customer"), "data", "the application's key")
+
+
 def replace_a_server(stack):
+    """The new server reboots for its host name."""
     old, new = Server(stack, "appendonly yes"), Server(stack, "appendonly yes")
     fleet = Fleet(old)
     for step in steps("operations.md", "Replace a server"):
@@ -105,6 +125,8 @@ def replace_a_server(stack):
         if "ttl" in step:
             time.sleep(TTL_S)
         if "host name" in step:
+            new.kill()
+            new.start()
             fleet.point_to(new)
             fleet.add_candidate()
         if "Stop the old" in step:
@@ -180,7 +202,7 @@ def replace_the_designated_server(stack):
     expect_equal([ask(each.socket, "EXISTS", "{rl:job}:fence") for each in designation.servers], ["1", "0", "0"], "the counters")
 
 
-CASES = [turn_on_persistence, replace_a_server]
+CASES = [turn_on_persistence, remove_a_rename, replace_a_server]
 CASES += [designate_another_server, designate_another_after_a_crash, replace_the_designated_server]
 
 
