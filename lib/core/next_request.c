@@ -146,17 +146,18 @@ void rli_acquire_look(struct rli_acquire *m, bool due, rli_instant now, struct r
 
 /* Readers ask only the queue's server, and would pass an entry on any other (S4.14). Returns true if a writer puts off its first
  * entry, because a server that is still connecting may be that one. No event tells of a handshake, so the timer polls. */
-bool rli_acquire_await_handshakes(struct rli_acquire *m, rli_instant now)
+bool rli_acquire_await_handshakes(struct rli_acquire *m, rli_instant now, struct rli_actions *out)
 {
     const struct rli_input *in = m->admission.input;
     bool behind_list = false;
 
     for (uint32_t i = 0; i < m->terms->nodes; i++)
         behind_list |= m->waiter.survey.holders[i] == RLI_HOLDER_LIST;
-    if (!behind_list || m->waiter.settings.shared || !(in->unidentified & in->queueable) || now >= m->locate_until)
+    if (!behind_list || m->waiter.settings.shared || in->behind || !(in->unidentified & in->queueable) || now >= m->locate_until)
         return false;
     m->state = RLI_ACQUIRE_LOCATING;
     m->wake = rli_min(rli_add(now, 2 * RLI_MS), m->locate_until);
+    out->line_up = !m->waiter.settings.multi; /* This client's later waiters must not queue first. */
     return true;
 }
 

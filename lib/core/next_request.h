@@ -15,7 +15,7 @@ bool rli_acquire_is_blocked(const struct rli_acquire *m, const struct rli_input 
 
 void rli_acquire_start_attempt(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
 void rli_acquire_finish(struct rli_acquire *m, int status, struct rli_actions *out);
-RLI_COLD bool rli_acquire_await_handshakes(struct rli_acquire *m, rli_instant now);
+RLI_COLD bool rli_acquire_await_handshakes(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
 RLI_COLD bool rli_acquire_join_queue(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
 RLI_COLD void rli_acquire_join_or_try(struct rli_acquire *m, rli_instant now, struct rli_actions *out);
 void rli_acquire_look(struct rli_acquire *m, bool due, rli_instant now, struct rli_actions *out);
