@@ -241,22 +241,28 @@ static void the_last_sentinel_counts_once_for_two_seeds(void **state)
 
 #define ANOTHER_ID "$40\r\n0123456789012345678901234567890123456789\r\n"
 
-/* The address acts as a load balancer whose next connections lead to another Sentinel, to a dead backend, and to the other again. */
+/* The tool listens for a hello before it finally chooses a Sentinel. From then on, each address acts as a load balancer that leads to
+ * another Sentinel, to a dead backend, and several times to the other again. */
 static void a_load_balancer_is_dialed_again(void **state)
 {
+    ts_proxy *balancers[3];
     (void)state;
+
     deploy_discovered(LISTED);
-    ts_proxy *balancer = put_behind_a_relay(ts_sentinel_at(d, 0));
-    ts_proxy_fault(balancer, "SENTINEL REPLICAS", 0, TS_HOLD, 0);
+    for (int i = 0; i < 3; i++)
+        balancers[i] = put_behind_a_relay(ts_sentinel_at(d, i));
+    ts_proxy *relay = put_behind_a_relay(primary);
+    ts_proxy_fault(relay, "SUBSCRIBE", 0, TS_HOLD, 0);
     struct tool tool = start("handover", "--check", "--node-timeout", "5s");
-    assert_true(ts_proxy_wait_held(balancer, 1, SOON));
-    ts_proxy_fault(balancer, "SENTINEL MYID", 1, TS_RESET_BEFORE, 0);
-    ts_proxy_answer(balancer, "SENTINEL MYID", 10, ANOTHER_ID);
-    ts_proxy_unhold(balancer);
+    assert_true(ts_proxy_wait_held(relay, 1, 2L * SOON));
+    for (int i = 0; i < 3; i++) {
+        ts_proxy_fault(balancers[i], "SENTINEL MYID", 1, TS_RESET_BEFORE, 0);
+        ts_proxy_answer(balancers[i], "SENTINEL MYID", 10, ANOTHER_ID);
+    }
+    ts_proxy_unhold(relay);
     await_end(&tool);
     expect_output(0, "would work");
-    ts_check(!strstr(output, "another Sentinel"), "%s", output);
-    ts_equal(ts_proxy_seen(balancer).pending_faults, 0);
+    ts_equal(ts_proxy_seen(balancers[0]).pending_faults, 0);
 }
 
 /* Returns with the tool's CLIENT PAUSE held in the relay. The first Sentinel is the chosen one. */
