@@ -380,8 +380,7 @@ static void a_replica_evicts_locks(void **state)
     ts_command(replica, "CONFIG SET maxmemory 0");
     begin_listed(replica, primary);
     fail_over_plain();
-    check_output("once it is a replica of a running one, restart it without its data");
-    expect_not_skipped("has evicted keys");
+    expect_not_skipped("has evicted keys, perhaps locks; unless it is a cache, turn eviction off. Only while it is a replica");
 }
 
 /* The replica cannot select the database, so it flushes that of the locks. */
