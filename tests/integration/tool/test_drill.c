@@ -298,6 +298,9 @@ static void loss_behind_sentinel_before_the_prompt(void **state)
     snprintf(urls, sizeof urls, "%s,%s,%s", ts_server_url(two[0]), ts_server_url(two[1]), d->url);
     use_servers(urls);
     ts_ok(ts_primary_at(d, 0), "FLUSHALL");
+    /* The grace period dates from this client. On a busy machine, the drill itself may notice the loss only after its prompt. */
+    ts_equal(client("lock", "-n", "--ttl", "30s", "--trust", "strict", "--urls", d->url, "first"), BUSY);
+    assert_true(ts_wait_present(ts_primary_at(d, 0), CANARY, SOON));
     begin(urls, "--ttl", "30s", "--node-timeout", "10s");
     await_rounds(two[0], 8);
     interrupt_and_expect(BUSY, "No failover was noticed");
