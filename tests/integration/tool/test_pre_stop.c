@@ -241,6 +241,7 @@ static void an_earlier_grace_period_runs_on(void **state)
     ts_equal(post_start(own), 1);
     char *before = ts_get(own, CANARY);
     ts_equal(restart_cleanly(own), 0);
+    check_output("if an earlier one"); /* The tool does not know the clients' ttls, so it cannot tell whether that is over. */
     expect_grace_period();
     ts_check(strcmp(strrchr(ts_command(own, "GET " CANARY), ':'), strrchr(before, ':')) == 0, "it has started anew");
     free(before);
@@ -254,7 +255,7 @@ static void a_mark_is_revoked(void **state)
     setenv("REDLATCH_URLS", ts_server_url(own), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
     (void)hold("first");
     ts_equal(restart_cleanly(own), 0);
-    check_output("until the server has been in use for its ttl");
+    check_output("if the server was first used less than");
     ts_check(strstr(ts_command(own, "GET " CANARY), ":0+"), "the mark was kept");
 }
 
