@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: MIT
 # Shows redlatch at work: installs what is missing, builds, starts redis-servers of its own on free ports in a temporary
 # directory, and runs quickstart.c on them. Everything it started is gone when it ends.
+# To stay quick, it skips the grace period of those new servers. Your own programs need trust = RL_TRUST_STRICT and max_ttl_ms,
+# as in single.c.
 #
 # usage: quickstart.sh [--tls | --sentinel | --cluster]
 #   --tls                   the same over TLS (rediss://)
@@ -30,13 +32,13 @@ show_progress() {
 }
 
 case $kind in
-sentinel | cluster) target=examples/failover ;;
-*) target=examples/quickstart ;;
+sentinel | cluster) targets=(examples/failover tools/redlatch/redlatch) ;;
+*) targets=(examples/quickstart) ;;
 esac
 echo 'Building (into build/quickstart) ...'
 log=$(mktemp)
 if ! { [ -e build/quickstart/build.ninja ] || meson setup build/quickstart -Dtests=disabled -Dexamples=enabled -Doptimization=0; } >"$log" 2>&1 ||
-    ! NINJA_STATUS='[%f/%t] ' ninja -C build/quickstart "$target" 2>&1 | tee -a "$log" | show_progress; then
+    ! NINJA_STATUS='[%f/%t] ' ninja -C build/quickstart "${targets[@]}" 2>&1 | tee -a "$log" | show_progress; then
     cat "$log"
     rm -f "$log"
     exit 1
@@ -57,6 +59,7 @@ if [ "$kind" = sentinel ] || [ "$kind" = cluster ]; then
         echo 'Starting a cluster of three primaries with a replica each ...'
         start_cluster rl:import
     fi
+    build/quickstart/tools/redlatch/redlatch trust --vouch --yes --quiet --trust strict --node-timeout 5s --urls "$url"
     printf '\n==== %s\n' "$url"
     build/quickstart/examples/failover "$url" "kill -9 $primary_pid"
     for i in "${!server_pids[@]}"; do

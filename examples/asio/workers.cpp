@@ -27,7 +27,7 @@ static asio::awaitable<void> work(LockClient::Pointer locks, std::chrono::millis
 
     for (;;) {
         timer.expires_after(patience); /* It stands for whatever may cancel a wait, such as a client that leaves. */
-        auto first = co_await (locks->acquire("counter", 30s, 10min, use_awaitable) || timer.async_wait(use_awaitable));
+        auto first = co_await (locks->acquire("counter", 10s, 10min, use_awaitable) || timer.async_wait(use_awaitable));
         auto *guard = std::get_if<LockClient::Guard>(&first);
         if (!guard || guard->status == RL_CANCELED) {
             canceled++;
@@ -54,7 +54,11 @@ try {
         throw std::runtime_error("usage: workers URLS");
     std::setvbuf(stdout, nullptr, _IOLBF, 0);
     asio::io_context context;
-    auto locks = LockClient::open(context.get_executor(), argv[1]);
+    rl_options options;
+    rl_options_init(&options);
+    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
+    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
+    auto locks = LockClient::open(context.get_executor(), argv[1], &options);
 
     for (std::chrono::milliseconds patience : {1ms, 2ms, 4ms, 8ms, 16ms, 32ms, 600000ms, 600000ms}) {
         auto strand = asio::make_strand(context); /* Asio's cancellation needs one. */

@@ -5,6 +5,9 @@
  * must. Holder B takes it, adds 50 and is done. Then A goes on (SIGCONT): it knows nothing of the pause, adds 10 to what it
  * read, and writes. This is played twice: with plain writes, and with writes that check the fencing token.
  *
+ * Its server is new, so it keeps the default trust to spare you the grace period. A copy needs trust = RL_TRUST_STRICT and
+ * max_ttl_ms as in ../single.c, or a server that loses its data can grant a held lock.
+ *
  * usage: demo URL SOCKET      (one server, by its URL and by its unix socket; run.sh starts one and calls this)
  */
 #include <redlatch.h>

@@ -5,7 +5,10 @@
  *
  *     cmocka_unit_test_setup_teardown(my_test, lock_fixture_setup, lock_fixture_teardown)
  *
- * *state is then a struct lock_fixture. The three functions at the end provoke RL_BUSY, RL_LOST and RL_E_NO_QUORUM. */
+ * *state is then a struct lock_fixture. The three functions at the end provoke RL_BUSY, RL_LOST and RL_E_NO_QUORUM.
+ *
+ * The clients keep the default trust, so that no test waits for a new server's grace period. A copy for anything but tests needs
+ * trust = RL_TRUST_STRICT and max_ttl_ms, as in ../single.c. */
 #ifndef LOCK_FIXTURE_H
 #define LOCK_FIXTURE_H
 
