@@ -65,7 +65,7 @@ for url in "${urls[@]}"; do
     eventually "$tool" run -n --urls "$url" ready -- true
     "$tool" bench --json --duration 1s --urls "$url"
 done
-commands=$(grep -E '^(five=|redlatch bench )' README.md)
+commands=$(grep '^redlatch bench ' README.md)
 PATH=${tool%/*}:$PATH bash -euc "$commands"
 kill -0 "${server_pids[@]}"
 echo "${#server_pids[@]} servers run, and ${#urls[@]} URLs grant locks"

@@ -14,13 +14,8 @@ touch one.job
 port=$("$sources/../tests/support/ports.py" $$)
 failed=0
 
-# All the arguments that each can take.
-declare -A arguments=(
-    [app]='URL job' [break_lock]='URL job 1' [demo]='URL socket' [event_loop]='URL job' [failover]='URL true' [hiredis_connect]='URL job'
-    [http_service]="$port URL job" [leader]='URL job' [lite]='URL job' [lock_server]="127.0.0.1:$port URL" [outside]='URL job'
-    [outside_loop]='URL job' [poll_loop]='URL job' [quickstart]='single URL' [redlock]='URL' [renewing_worker]='URL job 1'
-    [scoped]='URL job 1' [single]='URL job' [stampede]='URL cache' [transfer]='URL a b' [uv_loop]='URL job' [worker_pool]='URL .'
-)
+# shellcheck source=tests/system/example_arguments.sh
+. "$sources/../tests/system/example_arguments.sh"
 # hosts/asio.py builds and checks the example for Asio.
 while read -r source; do
     name=${source##*/}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# An installed manual has every page, the lite edition and the fencing recipes, and each of its links leads to a file.
+# An installed manual has every page, the lite edition and the recipes, and each of its links leads to a file.
 # usage: installed_manual.sh DIRECTORY
 set -euo pipefail
 manual=$(realpath "$1")
@@ -12,7 +12,8 @@ complain() {
     failed=1
 }
 
-for file in README.md docs/*.{md,svg} lite/redlatch_lite.{c,h} examples/lite.c examples/fencing/{*.sql,*.lua,fenced_*}; do
+for file in README.md docs/*.{md,svg} lite/redlatch_lite.{c,h} examples/lite.c examples/fencing/{*.sql,*.lua,fenced_*} \
+    examples/README.md examples/*/{README.md,*.yaml}; do
     [ -s "$manual/$file" ] || complain "$file is not installed"
 done
 [ -x "$manual/examples/fencing/fenced_pg.sh" ] || complain 'fenced_pg.sh cannot be run'

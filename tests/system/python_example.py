@@ -32,10 +32,17 @@ def held():
 
 class Example(unittest.TestCase):
     def setUp(self):
-        self.client = self.enterContext(example["connect"](f"unix://{SOCKET}"))
+        self.client = self.enterContext(example["connect"](f"unix://{SOCKET}", 2**33))
 
     def locked(self, name, ttl_ms=60_000):
         return example["locked"](self.client, name, ttl_ms, 0)
+
+    def test_the_client_is_strict_and_has_a_longest_ttl(self):
+        """Database 1 is new. A wrong layout of the options would set other fields."""
+        with example["connect"](f"unix://{SOCKET}?db=1") as client:
+            for ttl_ms, cause in (10_000, "grace period"), (10_001, r"max_ttl_ms \(10000\)"):
+                with self.assertRaisesRegex(example["LockError"], cause), example["locked"](client, "job", ttl_ms, 0):
+                    pass
 
     def test_a_str_locks_that_name(self):
         for name in "invoice-42", "facture-n°42":

@@ -42,6 +42,12 @@ reset() {
     install -m 755 "$2" "$root/cases.sh"
 }
 
+# example_with TEXT: prints the example of redlatch(1) that has this text.
+example_with() {
+    awk -v wanted="$1" '/^\.Bd/ { text = ""; next } /^\.Ed/ && index(text, wanted) { printf "%s", text; exit } { text = text $0 "\n" }' \
+        docs/man/redlatch.1
+}
+
 # boot [ARGUMENT]: runs the script once the system is up. A shutdown stops the other services, and then waits for the script.
 boot() {
     : >"$root/result"
@@ -92,6 +98,8 @@ failed=()
 cases=("${@:2}")
 [ $# -gt 1 ] || mapfile -t cases < <(echo drop_in && sed -n 's/^case_\(.*\)() {$/\1/p' tests/system/systemd_unit_cases.sh)
 for name in "${cases[@]}"; do
+    mkdir -p "$root/etc/redlatch"
+    example_with 'urls = redis://HOST' | sed s/HOST/127.0.0.1/ >"$root/etc/redlatch/locks.conf"
     if [ "$name" = drop_in ]; then
         reset /usr tests/system/systemd_cases.sh
         cc -shared -fPIC -D_GNU_SOURCE -o "$root/usr/lib/faults.so" tests/support/clock.c tests/system/kill_at_send.c
@@ -99,8 +107,7 @@ for name in "${cases[@]}"; do
         boot
     else
         reset /usr/local tests/system/systemd_unit_cases.sh
-        awk '/^\.Bd/ { text = ""; next } /^\.Ed/ && text ~ /ExecStart=/ { printf "%s", text; exit } { text = text $0 "\n" }' \
-            docs/man/redlatch.1 >"$units/mailer.service"
+        example_with ExecStart= >"$units/mailer.service"
         boot set_up
         [ -s "$root/result" ] || boot "case_$name"
     fi

@@ -118,6 +118,14 @@ for seconds in 5 35; do
 done
 sed -i '/^key-load-delay/d' /etc/redis/redis.conf
 
+# As the manual says for strict clients, both commands get their config file, and keep --urls.
+sed -i '/^Exec.*--urls/s|$| --config /etc/redlatch/locks.conf|' $drop_ins/redlatch.conf
+[ "$(grep -c '^Exec.*--config' $drop_ins/redlatch.conf)" = 2 ]
+configure
+prepare
+restart resumed "with the clients' config file"
+redlatch lock -n -t 10s --config locks strict >/dev/null
+
 prepare
 printf '%s\n' '[Service]' "ExecStartPost=-/usr/bin/redlatch doctor --quiet --samples 1 --trust strict --urls $REDLATCH_URLS" \
     ExecPaths=/usr/bin/redlatch >$drop_ins/redlatch.conf

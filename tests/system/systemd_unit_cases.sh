@@ -5,7 +5,7 @@
 set -euo pipefail
 [ "$(cat /run/systemd/container)" = redlatch-test ] || exit 2
 export PATH=/usr/sbin:/usr/bin
-ttl=15 # seconds; the default of elect
+ttl=10 # seconds, as in the unit
 trap '[ $? = 0 ] || journalctl --no-pager -n 20 -u mailer -u network -u redis-server' EXIT
 
 fail() {
@@ -27,13 +27,10 @@ ok() { # REDIS-CLI-ARGUMENT...
 }
 
 set_url() {
-    echo "$1" >/etc/redlatch/urls.new
-    mv /etc/redlatch/urls.new /etc/redlatch/urls
+    sed -i "s|^urls = .*|urls = $1|" /etc/redlatch/locks.conf
 }
 
 set_up() {
-    mkdir -p /etc/redlatch
-    set_url redis://127.0.0.1:6379
     # The service notes what happens to it, and needs as many seconds to finish as /run/mailer.delay says.
     cat >/usr/bin/mailer <<'END'
 #!/bin/bash

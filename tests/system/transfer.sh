@@ -7,6 +7,7 @@ transfer=$1
 # shellcheck source=tests/system/fleet/servers.sh
 . "$(dirname "$0")/fleet/servers.sh"
 servers_start 1 tcp
+servers_vouch
 
 # On a busy machine one may finish before the other has started.
 for _ in 1 2 3 4 5; do

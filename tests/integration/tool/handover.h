@@ -85,15 +85,12 @@ static inline const char *documented(const char *page, const char *text)
     return strstr(line, text);
 }
 
-#define SERVERS_PAGE PACKAGING "/../docs/servers.md"
-#define OPERATIONS_PAGE PACKAGING "/../docs/operations.md"
-
 static inline void create_user(ts_server *member, const char *name, const char *start_of_line)
 {
     char command[1024];
 
     snprintf(command, sizeof command, "ACL SETUSER %s%s", name,
-             strchr(documented(SERVERS_PAGE, start_of_line) + strlen("ACL SETUSER "), ' '));
+             strchr(documented(ACL_PAGE, start_of_line) + strlen("ACL SETUSER "), ' '));
     const char *reply = ts_command(member, command); // NOLINT(clang-diagnostic-format-security): the line has no percent sign
     ts_check(strcmp(reply, "OK") == 0, "%s: %s", command, reply);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_acl.c - the library's calls and the tool's commands under exactly the ACL line of docs/servers.md.
+/* test_acl.c - the library's calls and the tool's commands under exactly the ACL line of docs/acl-and-tls.md.
  *
  * A denial inside a script is often swallowed, so each case also reads the servers' ACL LOG. The event-loop calls send the same
  * commands as the blocking ones. */
@@ -17,12 +17,12 @@ static char one_url[128], three_urls[384];
 
 static void apply_documented_line(ts_server *to)
 {
-    FILE *page = fopen(SERVERS_MD, "r");
+    FILE *page = fopen(ACL_PAGE, "r");
     char line[2048] = "";
 
     assert_non_null(page);
     while (strncmp(line, "ACL SETUSER locks ", 18) != 0)
-        ts_check(fgets(line, sizeof line, page), "no ACL line in %s", SERVERS_MD);
+        ts_check(fgets(line, sizeof line, page), "no ACL line in %s", ACL_PAGE);
     ts_equal(fclose(page), 0);
     line[strcspn(line, "\n")] = '\0';
     assert_null(strchr(line, '%')); /* it is used as a format */

@@ -423,7 +423,7 @@ static void a_leader_that_must_stop_says_why(void **state)
     rl_client_free(client);
 }
 
-/* The numbers are those of the table in docs/configuration.md. */
+/* The numbers are those of the table in docs/failover.md. */
 static void doctor_computes_the_ttl_for_a_failover(void **state)
 {
     static const char *const defaults[] = {"--cluster-require-full-coverage", "yes", NULL};

@@ -777,7 +777,7 @@ static bool is_paused(void)
 static struct tool start_recipe(const char *text, const ts_server *own)
 {
     static char script[2048];
-    const char *url = has_subcommand_acls() ? maintenance_url() : d->url, *line = documented(OPERATIONS_PAGE, text);
+    const char *url = has_subcommand_acls() ? maintenance_url() : d->url, *line = documented(DOCS "/maintenance.md", text);
     int timeout_s = has_subcommand_acls() ? 5 : 2; /* Two timeouts of 5 s would hide the pause of a Redis 6 cluster. */
 
     snprintf(script, sizeof script, "export REDLATCH_URLS='%s'; exec %.*s%s --node-timeout %ds", url,

@@ -122,7 +122,7 @@ static void try_locks_beside_a_silent_shard(bool cluster)
     check_try_locks_beside(ts_server_pause);
 }
 
-/* The limit that docs/guarantees.md states, and its remedy. */
+/* The limit that docs/failover.md states, and its remedy. */
 static void tagged_prefix_is_a_finding(bool cluster)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});

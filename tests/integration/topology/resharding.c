@@ -287,7 +287,7 @@ static void hash_tag_in_the_prefix(bool cluster)
     rl_client_free(other);
 }
 
-/* The limit that docs/guarantees.md states: a slot that leaves a shard during its grace period loses that protection. The slots
+/* The limit that docs/failover.md states: a slot that leaves a shard during its grace period loses that protection. The slots
  * that stay keep it. */
 static void slot_leaves_during_a_grace_period(bool cluster)
 {

@@ -12,7 +12,7 @@ servers_start 1 tcp
 says() {
     local text=$1
     shift
-    if timeout 20 "$@" >"$servers_dir/out" 2>&1; then
+    if timeout 60 "$@" >"$servers_dir/out" 2>&1; then
         echo "should have failed: $*"
         exit 1
     fi

@@ -5,7 +5,7 @@ import re
 import shutil
 import time
 
-from common import AS_NOBODY, PAGE, RECIPES, Client, eventually, expect, expect_equal, header_command, output, run, section
+from common import AS_NOBODY, README, RECIPES, Client, eventually, expect, expect_equal, header_command, output, run, section
 from releases import COMMITS
 
 WRAPPER = RECIPES / "fenced_pg.sh"
@@ -22,7 +22,7 @@ def errors_ignored(store, locks, *options):
 
 
 def unchanged_program(store, locks):
-    page = PAGE.read_text()
+    page = README.read_text()
     store.query("CREATE TABLE invoice (n int);" + re.search(r"CREATE TRIGGER[^;]*;", page)[0])
     env, insert = store.env | locks.env | {"PGOPTIONS": "-c work_mem=77kB"}, "INSERT INTO public.invoice VALUES (1);"
 
@@ -101,7 +101,7 @@ def read_after_the_wait(store, locks):
 
 def behind_pgbouncer(store, locks):
     insert = "INSERT INTO invoice VALUES (1);"
-    write = "BEGIN; SET LOCAL lock_timeout = '10s';" + re.search(r"^SET LOCAL .*", PAGE.read_text(), re.MULTILINE)[0] + insert
+    write = "BEGIN; SET LOCAL lock_timeout = '10s';" + re.search(r"^SET LOCAL .*", README.read_text(), re.MULTILINE)[0] + insert
     old, new = (store.statements("begin", locks.take(label, "billing"), resource="billing") for label in ("old", "new"))
     with store.pooler() as port, store.client(port) as first, store.client(port) as second:
         for text in old, write, "COMMIT;":
