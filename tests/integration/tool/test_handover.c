@@ -774,10 +774,10 @@ static bool is_paused(void)
 
 /* Runs a line of the manual as the maintenance user, if the server can have one. The address is that of a pod,
  * whose port the test cannot choose. */
-static struct tool start_recipe(const char *text, const ts_server *own)
+static struct tool start_recipe(const char *page, const char *text, const ts_server *own)
 {
     static char script[2048];
-    const char *url = has_subcommand_acls() ? maintenance_url() : d->url, *line = documented(DOCS "/maintenance.md", text);
+    const char *url = has_subcommand_acls() ? maintenance_url() : d->url, *line = documented(page, text);
     int timeout_s = has_subcommand_acls() ? 5 : 2; /* Two timeouts of 5 s would hide the pause of a Redis 6 cluster. */
 
     snprintf(script, sizeof script, "export REDLATCH_URLS='%s'; exec %.*s%s --node-timeout %ds", url,
@@ -786,19 +786,19 @@ static struct tool start_recipe(const char *text, const ts_server *own)
     return start_program("sh", "-c", script);
 }
 
-static void upgrade_by_recipe(const char *text)
+static void upgrade_by_recipe(const char *page, const char *text)
 {
     struct witnesses witnesses;
 
     start_witnesses(&witnesses);
-    struct tool tool = start_recipe(text, primary);
+    struct tool tool = start_recipe(page, text, primary);
     (void)lock_throughout(&tool, 400);
     await_end(&tool);
     expect_output(0, "nothing was lost, so the grace period was skipped");
     check_outcome(!strstr(output, "could not check") && !strstr(output, "warning"));
     ts_check(ts_primary_at(d, SLOT) != primary, "there was no failover");
     if (strstr(text, "--from")) {
-        tool = start_recipe(text, primary);
+        tool = start_recipe(page, text, primary);
         await_text(&tool, "nothing to do");
         ts_equal(end_of(&tool), 0);
     }
@@ -811,21 +811,21 @@ static void recipe_for_sentinel(void **state)
 {
     (void)state;
     sentinel(.replicas = 2, .password = "data", .sentinel_password = "watch");
-    upgrade_by_recipe("redlatch handover  ");
+    upgrade_by_recipe(DOCS "/maintenance.md", "redlatch handover  ");
 }
 
 static void recipe_for_a_cluster(void **state)
 {
     (void)state;
     cluster(.replicas = 1, .password = "data");
-    upgrade_by_recipe("redlatch handover --from 10.");
+    upgrade_by_recipe(DOCS "/maintenance.md", "redlatch handover --from 10.");
 }
 
 static void recipe_for_kubernetes(void **state)
 {
     (void)state;
     sentinel(.replicas = 1, .detection_ms = 5000, .password = "data", .sentinel_password = "watch");
-    upgrade_by_recipe("redlatch handover --from $HOSTNAME");
+    upgrade_by_recipe(DOCS "/../examples/kubernetes/statefulset.yaml", "redlatch handover --from $HOSTNAME");
 }
 
 static void the_only_replica_is_down(void **state)
