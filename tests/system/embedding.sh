@@ -7,6 +7,7 @@ set -euo pipefail
 . "$(dirname "$0")/fleet/servers.sh"
 servers_start 1 tcp
 servers_vouch
+unset REDIS_DB REDIS_PASSWORD
 read -ra address <<<"${SERVER_CLI[0]}"
 
 fails() {
@@ -20,6 +21,9 @@ for example in "$@"; do
     "$example" "${SERVER_URLS[0]}" job
     fails "$example" http://127.0.0.1 job
 done
+# Unless it is told otherwise, the first shares its locks with the other examples, in database 0.
+fails grep '^cmdstat_select:' <(redis-cli "${address[@]}" info commandstats)
+REDIS_DB=1 "$1" "${SERVER_URLS[0]}" job
 redis-cli "${address[@]}" info commandstats | grep '^cmdstat_select:calls=1,'
 redis-cli "${address[@]}" config set requirepass sesame
 REDIS_PASSWORD=sesame "$1" "${SERVER_URLS[0]}" job
