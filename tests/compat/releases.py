@@ -8,6 +8,7 @@ usage: releases.py VERSION      prints the prefix in which it is installed
 import fcntl
 import os
 import re
+import shlex
 import shutil
 import sys
 
@@ -33,6 +34,13 @@ def allow_new_metrics(source):
         script.write_text(re.sub(exact, r'! comm -13 "$work/told" \1 | grep .', script.read_text(), flags=re.MULTILINE))
 
 
+def reserve_ports(source):
+    """A release's scripts pick ports at random. Another check may have reserved one, and the oldest scripts end if it is taken."""
+    reserved = f"$({shlex.quote(str(ROOT / 'tests/support/ports.py'))} $$)"
+    for script in source.glob("tests/**/*.sh"):
+        script.write_text(script.read_text().replace("$((20000 + RANDOM % 12000))", reserved))
+
+
 def released(name):
     """Several processes may ask at once. A build that was interrupted, or has been moved, is made again."""
     directory = ROOT / "build/releases" / COMMITS[name]
@@ -47,6 +55,7 @@ def released(name):
             output("tar", "-xf", archive, "-C", version.source)
             archive.unlink()
             allow_new_metrics(version.source)
+            reserve_ports(version.source)
             version.install()
             done.write_text(str(directory))
     return version
