@@ -22,7 +22,10 @@ def take(port):
     with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
         guard = stack.enter_context(socket.socket(socket.AF_UNIX))
         guard.bind(f"\0redlatch-test-port-{port}")
-        socket.create_server(("127.0.0.1", port)).close()
+        # The probe must not listen: a child that another thread is starting has a copy of it, which would keep the server out.
+        with socket.socket() as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            probe.bind(("127.0.0.1", port))
         guards.append(guard)
         stack.pop_all()
         return True
