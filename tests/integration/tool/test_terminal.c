@@ -177,6 +177,7 @@ static void findings_and_help_break_between_words(void **state)
         "help run",
         "help status",
         "help handover",
+        "help wait",
         "help elect"};
     (void)state;
 
@@ -292,6 +293,24 @@ static void a_grace_period_comes_first(void **state)
     sees("some may be missing");
     type("q");
     ts_equal(close_terminal(), 0);
+    ts_server_stop(own);
+}
+
+/* A flat denial would invite vouching. */
+static void an_empty_list_allows_for_forgotten_locks(void **state)
+{
+    ts_server *own = server_in_grace();
+    const char *url = ts_server_url(own), *patterns[] = {NULL, "job*"};
+    (void)state;
+
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
+        open_terminal(TOOL, "status", "--urls", url, "--all", patterns[i]);
+        ts_equal(close_terminal(), 1);
+        ts_check(!strcmp(strrchr(terminal.text, '\n'), "\nNo lock was found, but the servers may have forgotten one."), "%s",
+                 terminal.text);
+    }
+    output_of((const char *[]){"sh", "-c", "\"$0\" status --urls $1 --all 2>/dev/null", TOOL, url, NULL});
+    ts_check(output_end == 1 && !*output, "the piped form has changed: %s", output);
     ts_server_stop(own);
 }
 
@@ -554,4 +573,5 @@ TOOL_MAIN(4, "terminal", ts_test(a_wait_keeps_one_line_current), ts_test(a_grace
           ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal), ts_test(a_suspended_watch_can_be_killed),
           ts_test(watch_notices_the_end_of_a_grace_period), ts_test(a_grace_period_is_found_on_any_shard),
           ts_test(watch_needs_no_search_for_a_name), ts_test(a_restart_is_reported_for_a_day),
-          ts_test(doctor_keeps_the_notes_beside_an_old_restart), ts_test(doctor_names_the_latest_grace_period))
+          ts_test(doctor_keeps_the_notes_beside_an_old_restart), ts_test(doctor_names_the_latest_grace_period),
+          ts_test(an_empty_list_allows_for_forgotten_locks))
