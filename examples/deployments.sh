@@ -10,7 +10,7 @@ ports=()
 start_member() {
     local port directory pid
     for _ in 1 2 3 4 5 6 7 8; do
-        port=$((10000 + RANDOM % 10000))
+        port=$(reserve_port 10000)
         directory=$(mktemp -d "$servers_dir/XXXXXX")
         printf '%s\n' 'bind 127.0.0.1' "port $port" "dir $directory" "$1" >"$directory/redis.conf"
         "$server_program" "$directory/redis.conf" "${@:2}" >"$directory/log" 2>&1 &

@@ -63,16 +63,36 @@ static int take_guard(int port)
     return fd;
 }
 
-/* The guard of a port that is free, or -1. */
+/* A socket that is bound to the port, or -1 with errno. */
+static int bind_loopback(int port)
+{
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return -1;
+    }
+    int on = 1;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    struct sockaddr_in address = loopback(port);
+    if (bind(fd, (struct sockaddr *)&address, sizeof address) != 0) {
+        int error = errno;
+        close(fd);
+        errno = error;
+        return -1;
+    }
+    return fd;
+}
+
+/* The guard of a port that is free, or -1. The probe must not listen: a child that another thread is starting has a copy of it,
+ * which would keep the server out. */
 static int take_free(int port)
 {
     int guard = take_guard(port);
-    int fd = guard < 0 ? -1 : ts_listen(port, 1);
+    int fd = guard < 0 ? -1 : bind_loopback(port);
     if (fd < 0) {
         ts_fd_close(guard);
         return -1;
     }
-    ts_fd_close(fd);
+    close(fd);
     return guard;
 }
 
@@ -116,14 +136,11 @@ void ts_port_release(int guard)
 
 int ts_listen(int port, int backlog)
 {
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = bind_loopback(port);
     if (fd < 0) {
         return -1;
     }
-    int on = 1;
-    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    struct sockaddr_in address = loopback(port);
-    if (bind(fd, (struct sockaddr *)&address, sizeof address) != 0 || listen(fd, backlog) != 0) {
+    if (listen(fd, backlog) != 0) {
         int error = errno;
         close(fd);
         errno = error;

@@ -2,7 +2,10 @@
 # SPDX-License-Identifier: MIT
 """Ports of 127.0.0.1 for tests in Python and in the shell. They share their reservations with ts_port_reserve of net.c.
 
-usage: ports.py PID      prints a free port, which stays reserved until that process ends: port=$(tests/support/ports.py $$)
+usage: ports.py PID [DISTANCE]
+
+Prints a free port, which stays reserved until that process ends: port=$(tests/support/ports.py $$)
+With DISTANCE, the port that is so much higher is reserved too, as a cluster node needs for its bus.
 """
 
 import contextlib
@@ -32,20 +35,20 @@ def take(port):
     return False
 
 
-def reserve():
-    """A port that no other test gets, and that the kernel gives to no outgoing connection."""
+def reserve(distance=0):
+    """A port that no other test gets, and that the kernel gives to no outgoing connection. The same holds for port + distance."""
     first_ephemeral = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
-    for port in random.sample(range(LOWEST, first_ephemeral if first_ephemeral > LOWEST + 1000 else 65536), 1000):
-        if take(port):
+    end = first_ephemeral if first_ephemeral > LOWEST + distance + 1000 else 65536
+    for port in random.sample(range(LOWEST, end - distance), 1000):
+        if all(map(take, {port, port + distance})):
             return port
     raise OSError("no free port on 127.0.0.1")
 
 
 def hold_while_alive(pid):
-    """Keeps no descriptor but the reservation, since the caller may wait for the end of a pipe or a connection."""
-    guard = guards[0].fileno()
-    os.closerange(0, guard)
-    os.closerange(guard + 1, 1024)
+    """Keeps no descriptor but the reservations, since the caller may wait for the end of a pipe or a connection."""
+    for descriptor in set(range(1024)) - {guard.fileno() for guard in guards}:
+        os.closerange(descriptor, descriptor + 1)
     with contextlib.suppress(ProcessLookupError):
         while True:
             os.kill(pid, 0)
@@ -53,9 +56,9 @@ def hold_while_alive(pid):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2 or not sys.argv[1].isdigit():
+    if len(sys.argv) not in (2, 3) or not all(map(str.isdigit, sys.argv[1:])):
         sys.exit(__doc__)
-    print(reserve(), flush=True)
+    print(reserve(*map(int, sys.argv[2:])), flush=True)
     if os.fork() == 0:
         hold_while_alive(int(sys.argv[1]))
         os._exit(0)

@@ -33,8 +33,8 @@ node_modules/.bin/tsc --noEmit --strict --skipLibCheck --lib es2020 dashboard.ts
 echo "it fits the schema of Grafana $version"
 
 servers_start 3 tcp
-service_port=$((20000 + RANDOM % 12000))
-address=127.0.0.1:$((service_port + 1))
+service_port=$(reserve_port)
+address=127.0.0.1:$(reserve_port)
 cat >prometheus.yaml <<END
 scrape_configs: [{job_name: service, scrape_interval: 1s, static_configs: [{targets: ['127.0.0.1:$service_port']}]}]
 END

@@ -11,7 +11,7 @@ servers_start 1 unix
 cd "$servers_dir"
 ln -s "${SERVER_URLS[0]#unix://}" socket
 touch one.job
-port=$("$sources/../tests/support/ports.py" $$)
+port=$(reserve_port)
 failed=0
 
 # shellcheck source=tests/system/example_arguments.sh
