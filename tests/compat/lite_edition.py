@@ -22,6 +22,7 @@ def lite_programs_run(old, new):
     with Servers(1) as servers:
         example = build(servers.directory / "example", old.source / "examples/lite.c", new, new)
         expect("step 3 with token" in output(example, servers.urls, "example"), "the release's example did not finish")
+    with Servers(1) as servers:  # A strict example has begun a grace period, which this client's long ttl would have to wait out.
         client = build(servers.directory / "client", HERE / "lite_client.c", old, new)
         expect_equal(output(client, servers.urls, "turn", "job").split()[0], OK, "a turn with the release's header")
 
