@@ -40,4 +40,4 @@ tests:
           - exp_labels: {severity: warning, job: a, instance: x, node: n1}
             exp_annotations:
               summary: The lock server n1 is down
-              description: New locks are still granted while a majority is up, but there is no reserve.
+              description: New locks need a majority and any designated server, so there may be no reserve.
