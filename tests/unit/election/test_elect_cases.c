@@ -232,6 +232,42 @@ static void the_last_millisecond(void **state)
     end();
 }
 
+/* The lost term is confirmed behind the next attempt, so its release is still running when the next term is confirmed. The third
+ * server has the old key, and gets that release only once it is connected again. */
+static void a_lost_term_is_confirmed_late(void **state)
+{
+    (void)state;
+    begin(3);
+    rl_election *e = an_election();
+    int64_t lost = lead(e);
+    int old_token = holder(&net.servers[2], "a");
+    for (uint32_t i = 0; i < 2; i++)
+        lose_keys(&net.servers[i]);
+    while (next_step(e) != RL_ELECTION_LOST)
+        pass(10 * MS);
+    net.servers[2].unheard = true;
+    cut(2);
+    for (uint32_t i = 0; i < 2; i++)
+        net.servers[i].mute = true;
+    while (!holder(&net.servers[0], "a"))
+        pass(MS);
+    all_deaf(true);
+    assert_int_equal(rli_election_stopped(e, lost, fake.now), RL_LOST);
+    for (uint32_t i = 0; i < 2; i++)
+        net.servers[i].mute = false;
+    int64_t next_term = lead(e);
+    assert_non_null(e->leaving);
+    assert_int_equal(rli_election_stopped(e, next_term, fake.now), RL_OK);
+    assert_int_equal(holder(&net.servers[2], "a"), old_token);
+    end_election(e);
+    assert_null(net.client->engine.running);
+    all_deaf(false);
+    net.servers[2].unheard = false;
+    pass(3000 * MS);
+    assert_int_equal(keepers(), 0);
+    end();
+}
+
 /* Of the latest election. */
 static rl_stats_election_values counted(void)
 {
@@ -306,6 +342,7 @@ int main(void)
         cmocka_unit_test(nobody_wants_to),
         cmocka_unit_test(the_work_hangs),
         cmocka_unit_test(the_last_millisecond),
+        cmocka_unit_test(a_lost_term_is_confirmed_late),
         cmocka_unit_test(a_standby_is_not_the_oldest_wait),
         cmocka_unit_test(an_outage_counts_as_a_vacancy),
         cmocka_unit_test(a_vacancy_is_counted_only_while_it_is_watched),
