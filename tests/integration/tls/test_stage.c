@@ -170,11 +170,32 @@ static void what_has_left(void **state)
     stage_end(&stage);
 }
 
+/* In TLS 1.3 the server's tickets and its first reply can arrive together, and no later bytes would prompt another read. */
+static void a_reply_behind_a_ticket_is_read(void **state)
+{
+    (void)state;
+    SSL_CTX *theirs = SSL_CTX_new(TLS_client_method());
+    const rl_tls options = {.size = sizeof options, .ssl_ctx = theirs, .verify = RL_TLS_VERIFY_NONE};
+    struct rli_tls_context *own;
+    struct stage stage;
+    int fault;
+
+    SSL_CTX_clear_mode(theirs, SSL_MODE_AUTO_RETRY);
+    long mode = SSL_CTX_get_mode(theirs);
+    ts_equal(rli_tls_context_new(&options, &own, &fault), RL_OK);
+    stage_begin(&stage, own, servers[1]);
+    assert_true(talk(&stage, 4096, -1));
+    ts_equal(SSL_CTX_get_mode(theirs), mode);
+    stage_end(&stage);
+    rli_tls_context_free(own);
+    SSL_CTX_free(theirs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ts_test(in_any_pieces_and_resumed), ts_test(turned_bits_are_noticed), ts_test(an_end_in_the_handshake_has_words),
-        ts_test(keys_may_change),           ts_test(what_has_left),
+        ts_test(keys_may_change),           ts_test(what_has_left),           ts_test(a_reply_behind_a_ticket_is_read),
     };
     return ts_run_group("stage", tests, sizeof tests / sizeof *tests, begin, end);
 }
