@@ -170,6 +170,7 @@ static void findings_of_three(void **state)
     ts_equal(rl_report_finding(report, 0, &f), RL_OK);
     ts_equal(f.code, RL_FINDING_EVICTION);
     ts_check(strcmp(f.node, ts_server_url(P3)) == 0, "it is of %s", f.node);
+    ts_check(strstr(f.advice, "noeviction, also on replicas and in config files"), "%s", f.advice);
     for (size_t i = 1; rl_report_finding(report, i, &f) == RL_OK; i++)
         ts_check(strcmp(f.node, ts_server_url(P1)) != 0, "a finding about a server that is down: %s", f.text);
     ts_command(P3, "CONFIG SET maxmemory 0");

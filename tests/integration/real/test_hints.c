@@ -153,6 +153,7 @@ static void only_a_vanished_canary_suggests_eviction(void **state)
         ts_equal(refused(client, "job", LONG, 0, report), RL_BUSY);
         ts_equal(said(report, 0).hint, RL_HINT_EVICTION);
     }
+    assert_non_null(strstr(rl_strhint(RL_HINT_EVICTION), "noeviction, also on replicas and in config files"));
     ts_server_restart(server);
     ts_equal(rl_client_check(client, NULL), RL_OK);
     ts_equal(refused(client, "job", LONG, 0, report), RL_BUSY);
