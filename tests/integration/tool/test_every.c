@@ -220,6 +220,52 @@ static void the_hold_needs_no_grace_period(void **state)
     is_kept_for("young:job", 300000, since);
 }
 
+static bool has_hold(void *at)
+{
+    return ts_pttl(at, "rl:job") > 200000;
+}
+
+/* The client that writes the hold has its majority long before the third server has answered its handshake. */
+static void the_hold_reaches_a_distant_server(void **state)
+{
+    ts_servers three;
+    char urls[300];
+
+    (void)state;
+    ts_servers_start(&three, 3, NULL);
+    ts_proxy *distant = ts_proxy_to(three.at[2]);
+    (void)snprintf(urls, sizeof urls, "%s,%s,%s", ts_server_url(three.at[0]), ts_server_url(three.at[1]), ts_proxy_url(distant));
+    struct tool tool = start("run", "--every=10m", "--node-timeout=10s", "-t1m", "--max-ttl=1m", "--trust=all", "--urls", urls,
+                             "-c", "job", "echo ready; until [ -e \"$JOURNALS/done\" ]; do sleep 0.1; done");
+    await_text(&tool, "ready");
+    ts_await_key(&three, "rl:job", true);
+    ts_proxy_delay_next(distant, TS_DOWN, 500);
+    ts_equal(run_with((const char *[]){"sh", "-c", "touch \"$JOURNALS/done\"", NULL}), 0);
+    ts_equal(end_of(&tool), 0);
+    for (int i = 0; i < 3; i++)
+        ts_check(ts_eventually(1000, has_hold, three.at[i]), "server %d has no hold", i);
+    ts_proxy_stop(distant);
+    ts_servers_stop(&three);
+}
+
+/* The node timeout is longer than the ttl: first it also outlasts the lease that max_ttl allows, and then it fits into that. */
+static void a_silent_server_does_not_spoil_the_hold(void **state)
+{
+    static const char *const max_ttls[] = {"--max-ttl=6s", "--max-ttl=1m"};
+    ts_servers three;
+
+    (void)state;
+    ts_servers_start(&three, 3, NULL);
+    ts_server_pause(three.at[2]);
+    for (int i = 0; i < 2; i++) {
+        expect(0, "", "run", "--every=10m", "--node-timeout=7s", "-t6s", max_ttls[i], "--trust=all", "--urls", three.urls, "job",
+               "true");
+        for (int k = 0; k < 2; k++)
+            ts_check(has_hold(three.at[k]) && ts_del(three.at[k], "rl:job"), "server %d has no hold", k);
+    }
+    ts_servers_stop(&three);
+}
+
 static void write_urls(const char *path, const char *password)
 {
     FILE *file = fopen(path, "we");
@@ -253,4 +299,5 @@ TOOL_MAIN(7, "every", ts_test(it_waits_behind_readers_until_a_winner_comes), ts_
           ts_test(a_wait_for_a_reader_counts_towards_the_hold), ts_test(other_flags_are_refused),
           ts_test(the_help_of_lock_omits_it), ts_test(a_holder_means_a_skip), ts_test(it_has_no_effect_on_reentry),
           ts_test(the_hold_is_half_a_period_up_to_an_hour), ts_test(at_least_lengthens_the_hold), ts_test(the_hold_revives_nothing),
-          ts_test(the_hold_needs_no_grace_period), ts_test(the_hold_uses_a_rotated_password))
+          ts_test(the_hold_needs_no_grace_period), ts_test(the_hold_uses_a_rotated_password),
+          ts_test(the_hold_reaches_a_distant_server), ts_test(a_silent_server_does_not_spoil_the_hold))

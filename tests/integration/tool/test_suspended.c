@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: MIT */
+/* test_suspended.c - `run` and `elect` that are suspended before their command has started. */
+#include "tool.h"
+
+#define RIVAL "0123456789abcdef0123456789abcdef"
+
+static int exec_job(int out, void *arguments)
+{
+    setpgid(0, 0);
+    (void)signal(SIGTSTP, SIG_DFL);
+    return exec_tool(out, arguments);
+}
+
+/* In a process group of its own, as a shell starts it. */
+#define start_job(...) ((struct tool){.child = ts_child_start(exec_job, (const char *[]){TOOL, __VA_ARGS__, NULL})})
+
+static bool has_waiter(void *unused)
+{
+    (void)unused;
+    return ts_command_int(server, "ZCARD {rl:job}:queue") == 1;
+}
+
+static void await_waiter(void)
+{
+    ts_check(ts_eventually(SOON, has_waiter, NULL), "nobody waits");
+}
+
+static void hold(void)
+{
+    ts_set_px(server, "rl:job", RIVAL, 600000);
+}
+
+static void unlock(void)
+{
+    ts_equal(run_with((const char *[]){"env", "REDLATCH_TOKEN=" RIVAL, TOOL, "unlock", "job", NULL}), 0);
+}
+
+static void suspend(const struct tool *job, int number)
+{
+    siginfo_t info = {0};
+
+    kill(-job->child.pid, number);
+    ts_equal(waitid(P_PID, (id_t)job->child.pid, &info, WSTOPPED | WEXITED | WNOWAIT), 0);
+    ts_equal(info.si_code, CLD_STOPPED);
+}
+
+/* The job, which has -v, waits behind the rival and is suspended. It then gets the lock, and gives it back. */
+static void let_it_miss_its_turn(struct tool *job, int number)
+{
+    await_waiter();
+    suspend(job, number);
+    unlock();
+    await_text(job, "acquired");
+    ts_check(ts_wait_released(server, "rl:job", SOON), "a suspended job keeps the lock");
+}
+
+static void check_waiting_again(const char *command, int number)
+{
+    hold();
+    struct tool job = start_job(command, "-v", "-t", "5m", "-c", "job", "exit 3");
+    let_it_miss_its_turn(&job, number);
+    ts_equal(run_tool("run", "-n", "job", "true"), 0);
+    hold();
+    kill(-job.child.pid, SIGCONT);
+    await_waiter();
+    unlock();
+    ts_equal(end_of(&job), 3);
+}
+
+static void a_waiter_gives_the_lock_back(void **state)
+{
+    (void)state;
+    check_waiting_again("run", SIGTSTP);
+    check_waiting_again("run", SIGSTOP);
+}
+
+static void a_standby_gives_the_lock_back(void **state)
+{
+    (void)state;
+    check_waiting_again("elect", SIGTSTP);
+    check_waiting_again("elect", SIGSTOP);
+}
+
+static void sleep_until(int64_t at)
+{
+    while (ts_mono_ms() < at)
+        ts_sleep_ms(20);
+}
+
+static void the_wait_counts_from_its_start(void **state)
+{
+    enum { WAIT_MS = 10000 };
+
+    (void)state;
+    hold();
+    struct tool job = start_job("run", "-v", "-t", "5m", "-w", "10s", "job", "true");
+    let_it_miss_its_turn(&job, SIGTSTP);
+    hold();
+    sleep_until(ts_mono_ms() + WAIT_MS);
+    int64_t resumed = ts_mono_ms();
+    kill(-job.child.pid, SIGCONT);
+    ts_equal(end_of(&job), 75);
+    ts_took(ts_mono_ms() - resumed, 0, WAIT_MS - 1);
+    unlock();
+}
+
+static struct tool start_every_behind_a_reader(const char *period)
+{
+    char path[300];
+
+    (void)snprintf(path, sizeof path, "%s/token", ts_server_dir(server));
+    ts_equal(run_tool("lock", "--shared", "-t", "10m", "--token-file", path, "job"), 0);
+    struct tool job = start_job("run", "-v", "-t", "5m", "--every", period, "-c", "job", "exit 3");
+    await_waiter();
+    suspend(&job, SIGTSTP);
+    ts_equal(run_tool("unlock", "--token-file", path, "job"), 0);
+    await_text(&job, "acquired");
+    ts_check(ts_wait_released(server, "rl:job", SOON), "a suspended job keeps the lock");
+    return job;
+}
+
+static void every_runs_if_it_is_resumed_in_time(void **state)
+{
+    (void)state;
+    struct tool job = start_every_behind_a_reader("10m");
+    kill(-job.child.pid, SIGCONT);
+    ts_equal(end_of(&job), 3);
+    ts_check(ts_del(server, "rl:job"), "no hold");
+}
+
+/* The period gives a retry time of 10 s. */
+static void every_gives_up_after_its_retry_time(void **state)
+{
+    (void)state;
+    struct tool job = start_every_behind_a_reader("40s");
+    sleep_until(ts_mono_ms() + 10000);
+    kill(-job.child.pid, SIGCONT);
+    await_text(&job, "not run");
+    ts_equal(end_of(&job), 75);
+    ts_check(!ts_exists(server, "rl:job"), "it has left a hold");
+}
+
+/* With 16 s of retries from the moment it is resumed, it could outlast another host's hold. */
+static void every_retries_only_for_the_rest_of_that_time(void **state)
+{
+    int64_t began = ts_mono_ms();
+
+    (void)state;
+    struct tool job = start_every_behind_a_reader("64s");
+    ts_equal(run_tool("lock", "--shared", "-t", "10m", "job"), 0);
+    sleep_until(began + 10000);
+    int64_t resumed = ts_mono_ms();
+    kill(-job.child.pid, SIGCONT);
+    ts_equal(end_of(&job), 75);
+    ts_took(ts_mono_ms() - resumed, 0, 15999);
+    ts_del(server, "rl:job");
+}
+
+static void a_suspended_job_can_be_killed(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        int number = i ? SIGKILL : SIGTERM;
+
+        hold();
+        struct tool job = start_job("run", "-v", "-t", "5m", "job", "echo", "started");
+        let_it_miss_its_turn(&job, SIGTSTP);
+        kill(job.child.pid, number);
+        kill(job.child.pid, SIGCONT);
+        for (char text[256]; read(job.child.in, memset(text, 0, sizeof text), sizeof text - 1) > 0;) /* until the keeper is gone */
+            ts_check(!strstr(text, "started"), "%s", text);
+        ts_equal(end_of(&job), -number);
+        ts_check(!ts_exists(server, "rl:job"), "the lock is held");
+    }
+}
+
+static void a_command_that_has_started_keeps_its_lock(void **state)
+{
+    (void)state;
+    struct tool job = start_job("run", "-t", "6s", "-c", "job", "echo ready; exec sleep 600");
+    await_text(&job, "ready");
+    suspend(&job, SIGTSTP);
+    ts_equal(run_tool("run", "-t", "6s", "-w", "7s", "job", "true"), 75);
+    kill(-job.child.pid, SIGCONT);
+    kill(job.child.pid, SIGTERM);
+    ts_equal(end_of(&job), -SIGTERM);
+}
+
+TOOL_MAIN(4, "suspended", ts_test(the_wait_counts_from_its_start), ts_test(every_gives_up_after_its_retry_time),
+          ts_test(every_retries_only_for_the_rest_of_that_time), ts_test(a_command_that_has_started_keeps_its_lock),
+          ts_test(a_waiter_gives_the_lock_back), ts_test(a_standby_gives_the_lock_back),
+          ts_test(every_runs_if_it_is_resumed_in_time), ts_test(a_suspended_job_can_be_killed))
