@@ -248,17 +248,17 @@ static void the_hold_reaches_a_distant_server(void **state)
     ts_servers_stop(&three);
 }
 
-/* The node timeout is longer than the ttl: first it also outlasts the lease that max_ttl allows, and then it fits into that. */
+/* The first node timeout outlasts the lease that max_ttl allows, and the test's patience. The second outlasts only the ttl. */
 static void a_silent_server_does_not_spoil_the_hold(void **state)
 {
-    static const char *const max_ttls[] = {"--max-ttl=6s", "--max-ttl=1m"};
+    static const char *const timeouts[] = {"--node-timeout=5m", "--node-timeout=7s"};
     ts_servers three;
 
     (void)state;
     ts_servers_start(&three, 3, NULL);
     ts_server_pause(three.at[2]);
     for (int i = 0; i < 2; i++) {
-        expect(0, "", "run", "--every=10m", "--node-timeout=7s", "-t6s", max_ttls[i], "--trust=all", "--urls", three.urls, "job",
+        expect(0, "", "run", "--every=10m", timeouts[i], "-t6s", "--max-ttl=1m", "--trust=all", "--urls", three.urls, "job",
                "true");
         for (int k = 0; k < 2; k++)
             ts_check(has_hold(three.at[k]) && ts_del(three.at[k], "rl:job"), "server %d has no hold", k);
