@@ -59,7 +59,7 @@ static void wait_reports_each_outage_once(void **state)
         ts_proxy_refuse(proxy, true);
         ts_proxy_reset(proxy);
         await_report(&tool, "unavailable, retrying");
-        ts_sleep_ms(outage * 3000); /* for several further looks */
+        ts_sleep_ms(outage ? 3000 : 0); /* for several further looks */
         ts_proxy_refuse(proxy, false);
     }
     ts_del(own, "rl:job");

@@ -32,7 +32,9 @@ static void hold(void)
 
 static void unlock(void)
 {
-    ts_equal(run_with((const char *[]){"env", "REDLATCH_TOKEN=" RIVAL, TOOL, "unlock", "job", NULL}), 0);
+    static const char token[] = "REDLATCH_TOKEN=" RIVAL;
+
+    ts_equal(run_with((const char *[]){"env", token, TOOL, "unlock", "job", NULL}), 0);
 }
 
 static void suspend(const struct tool *job, int number)
