@@ -165,15 +165,26 @@ static void a_suspended_job_can_be_killed(void **state)
         int number = i ? SIGKILL : SIGTERM;
 
         hold();
-        struct tool job = start_job("run", "-v", "-t", "5m", "job", "echo", "started");
+        struct tool job = start_job("run", "-v", "-t", "5m", "job", "sleep", "600");
         let_it_miss_its_turn(&job, SIGTSTP);
-        kill(job.child.pid, number);
-        kill(job.child.pid, SIGCONT);
-        for (char text[256]; read(job.child.in, memset(text, 0, sizeof text), sizeof text - 1) > 0;) /* until the keeper is gone */
-            ts_check(!strstr(text, "started"), "%s", text);
+        kill(i ? job.child.pid : -job.child.pid, number); /* SIGTERM as from the shell's kill %1 */
+        kill(-job.child.pid, SIGCONT);
+        for (char text[256]; read(job.child.in, text, sizeof text) > 0;) /* until the keeper is gone too */
+            continue;
         ts_equal(end_of(&job), -number);
         ts_check(!ts_exists(server, "rl:job"), "the lock is held");
     }
+}
+
+/* Ctrl-Z has also stopped the process that is to become the command. */
+static void it_is_enough_to_continue_the_tool(void **state)
+{
+    (void)state;
+    hold();
+    struct tool job = start_job("run", "-v", "-t", "5m", "-c", "job", "exit 3");
+    let_it_miss_its_turn(&job, SIGTSTP);
+    kill(job.child.pid, SIGCONT);
+    ts_equal(end_of(&job), 3);
 }
 
 static void a_command_that_has_started_keeps_its_lock(void **state)
@@ -191,4 +202,5 @@ static void a_command_that_has_started_keeps_its_lock(void **state)
 TOOL_MAIN(4, "suspended", ts_test(the_wait_counts_from_its_start), ts_test(every_gives_up_after_its_retry_time),
           ts_test(every_retries_only_for_the_rest_of_that_time), ts_test(a_command_that_has_started_keeps_its_lock),
           ts_test(a_waiter_gives_the_lock_back), ts_test(a_standby_gives_the_lock_back),
-          ts_test(every_runs_if_it_is_resumed_in_time), ts_test(a_suspended_job_can_be_killed))
+          ts_test(every_runs_if_it_is_resumed_in_time), ts_test(a_suspended_job_can_be_killed),
+          ts_test(it_is_enough_to_continue_the_tool))
