@@ -192,7 +192,7 @@ def skipped_note(test):
 def omissions(test):
     """A test that passes without one of its checks says so in a line that has "skipped: " or "SKIP: "."""
     lines = re.findall(r"(?m)^(?:\w+: )?(?:SKIP|skipped): .*", said(test)) if result(test) == "passed" else []
-    return [f"partly run: {test['name']}: {line}" for line in lines]
+    return [f"partly run: {test['name']}: {line}" for line in dict.fromkeys(lines)]
 
 
 def main(directory, logbase, *arguments):

@@ -68,6 +68,9 @@ const char *ts_server_dir(const ts_server *server);
 pid_t ts_server_pid(const ts_server *server); /* 0 while it does not run */
 bool ts_server_is_up(ts_server *server);      /* running and not paused */
 bool ts_server_is_valkey(ts_server *server);
+/* Is it a Redis before this version? Valkey counts as 7.2. */
+bool ts_server_is_before(ts_server *server, int major, int minor);
+bool ts_servers_are_before(int major, int minor); /* the same for the binary, which is started once to find out */
 
 /* A fresh directory for files of a test's own; it goes with the program. */
 void ts_make_dir(char *ret_path, size_t size);
@@ -122,7 +125,8 @@ void ts_save(ts_server *server);
  * fails). */
 const char *ts_info(ts_server *server, const char *field);
 int64_t ts_info_int(ts_server *server, const char *field);
-/* How often a command was called, from INFO commandstats: "set", "evalsha", "client|kill". 0 if never. */
+/* How often a command was called, from INFO commandstats: "set", "evalsha", "client|kill". 0 if never.
+ * Redis 6 counts no subcommands, so there "client|kill" gives all calls of CLIENT. */
 int64_t ts_calls(ts_server *server, const char *command);
 
 /* Makes a cluster node the owner of every slot. Redis 6 has no CLUSTER ADDSLOTSRANGE. */

@@ -331,7 +331,7 @@ static void elect_reports_the_outage(void **state)
 /* Only a check of the servers reads their configuration. */
 static int64_t config_calls(void)
 {
-    return ts_calls(servers.at[0], "config") + ts_calls(servers.at[0], "config|get");
+    return ts_calls(servers.at[0], "config|get");
 }
 
 /* Each of the candidate's polls meets the key of another attempt. With the handicap, its check is due later than the next poll. */

@@ -6,8 +6,18 @@
 
 #include <sys/mman.h>
 
+void need_sentinel_discovery(void)
+{
+    if (ts_servers_are_before(6, 2)) {
+        ts_skip_program("?sentinels= needs Redis 6.2");
+    }
+}
+
 ts_deployment *start_deployment(bool cluster, ts_deployment_options options)
 {
+    if (options.discovered) {
+        need_sentinel_discovery();
+    }
     return cluster ? ts_cluster_start(&options) : ts_sentinel_start(&options);
 }
 

@@ -29,6 +29,8 @@ enum { PATIENCE_MS = 40000 };
     for (int64_t end_ = ts_mono_ms() + PATIENCE_MS; !(condition); ts_sleep_ms(10))                                                 \
     ts_check(!ts_is_past(end_), "timed out waiting for: %s", #condition)
 
+/* Skips the case on Redis 6.0. start_deployment calls it for a `discovered` one. */
+void need_sentinel_discovery(void);
 ts_deployment *start_deployment(bool cluster, ts_deployment_options options);
 ts_server *first_primary(const ts_deployment *d); /* it owns the keys with the hash tag {b} */
 ts_hosts other_sources(const ts_deployment *d);   /* the Sentinels, or the primaries but the first */

@@ -75,6 +75,19 @@ static void print_output(int fd)
     }
 }
 
+static void record(const struct job *job, int status)
+{
+    if (status == TS_SKIP) {
+        printf("[  SKIPPED ] %s\n", job->what->name);
+        return;
+    }
+    printf("%s %s (%.1f s)\n", status == 0 ? "[       OK ]" : "[  FAILED  ]", job->what->name,
+           (double)(ts_mono_ms() - job->start_ms) / 1000);
+    exit_status = ts_worse_status(exit_status, status);
+    job->what->passed += status == 0;
+    job->what->failed += status != 0;
+}
+
 /* Returns the job that is free again, or NULL if none was running. */
 static struct job *finish_job(struct job *jobs)
 {
@@ -87,11 +100,7 @@ static struct job *finish_job(struct job *jobs)
         if (status != 0 || settings.verbose) {
             print_output(job->output);
         }
-        printf("%s %s (%.1f s)\n", status == 0 ? "[       OK ]" : "[  FAILED  ]", job->what->name,
-               (double)(ts_mono_ms() - job->start_ms) / 1000);
-        exit_status = ts_worse_status(exit_status, WIFEXITED(status) ? WEXITSTATUS(status) : 1);
-        job->what->passed += status == 0;
-        job->what->failed += status != 0;
+        record(job, WIFEXITED(status) ? WEXITSTATUS(status) : 1);
         close(job->output);
         job->pid = 0;
         return job;

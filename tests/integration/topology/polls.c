@@ -457,11 +457,12 @@ static void refused_canary_delays_no_try_lock(bool cluster)
     rl_lock *lock;
     vouch_for(d->url, NULL);
     ts_flush(first_primary(d));
-    ts_ok(first_primary(d), "CONFIG SET min-replicas-to-write 1");
+    bool old = ts_servers_are_before(7, 0); /* Before 6.2.7, scripts ignore min-replicas-to-write. */
+    ts_ok(first_primary(d), old ? "CONFIG SET maxmemory 1" : "CONFIG SET min-replicas-to-write 1");
     rl_client *client = strict_client(d->url, SOON);
     for (int i = 0; i < 20; i++) {
         ts_equal(rl_acquire(client, "{b}x", LONG, 0, &lock), RL_E_NO_QUORUM);
-        ts_check(strstr(rl_last_error(), "NOREPLICAS"), "call %d: %s", i, rl_last_error());
+        ts_check(strstr(rl_last_error(), old ? "OOM" : "NOREPLICAS"), "call %d: %s", i, rl_last_error());
         ts_sleep_ms(50);
     }
     rl_client_free(client);

@@ -8,7 +8,7 @@
 
 static int64_t lock_commands(ts_server *server)
 {
-    static const char *const commands[] = {"set", "get", "time", "evalsha", "eval", "del", "script|load", "script"};
+    static const char *const commands[] = {"set", "get", "time", "evalsha", "eval", "del", "script|load"};
     int64_t calls = 0;
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         calls += ts_calls(server, commands[i]);
@@ -66,7 +66,7 @@ static int64_t polls_at(const struct sources *sources, int i)
         return ts_proxy_seen(sources->proxies[i]).requests;
     }
     ts_server *server = sources->d->members[i].server;
-    return ts_calls(server, "cluster|slots") + ts_calls(server, "cluster");
+    return ts_calls(server, "cluster|slots");
 }
 
 static int64_t connections_at(const struct sources *sources, int i)

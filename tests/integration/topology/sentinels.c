@@ -21,15 +21,6 @@ static const char *url_by_name(const char *query)
     return url;
 }
 
-static bool has_users(const ts_deployment *d)
-{
-    bool has = strcmp(ts_command(ts_sentinel_at(d, 1), "ACL WHOAMI"), "default") == 0;
-    if (!has) {
-        puts("this Sentinel has no users");
-    }
-    return has;
-}
-
 static void allow_only(const ts_deployment *d, int sentinel, const char *rights)
 {
     char command[URL];
@@ -80,6 +71,7 @@ static void one_seed_leads_to_the_others(bool cluster)
 
 static void each_sentinel_has_one_vote(bool cluster)
 {
+    need_sentinel_discovery();
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     char url[URL];
     int port = port_of_sentinel(d, 0);
@@ -96,11 +88,9 @@ static void each_sentinel_has_one_vote(bool cluster)
 /* Without the right to list the others, only the name's addresses lead to them. */
 static void all_addresses_of_a_name_are_asked(bool cluster)
 {
+    need_sentinel_discovery();
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     const char *url = url_by_name("?sentinels=3&sentinel_username=poll&sentinel_password=pw");
-    if (!has_users(d)) {
-        return;
-    }
     vouch_for(d->url, NULL);
     for (int i = 0; i < 3; i++) {
         allow_only(d, i, "+sentinel|master");
@@ -176,10 +166,8 @@ static int polling_connections(const ts_deployment *d)
 /* The client reaches each Sentinel by a name and by its announced address, and then needs nothing but SENTINEL MASTER. */
 static void the_search_ends(bool cluster)
 {
+    need_sentinel_discovery();
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.routed = true});
-    if (!has_users(d)) {
-        return;
-    }
     ts_await_sentinels(d);
     vouch_for(d->url, NULL);
     RESOLVE_TO(d->members[1].own_port, d->members[2].own_port, d->members[3].own_port);
@@ -204,6 +192,7 @@ static void the_search_ends(bool cluster)
 
 static void too_many_grant_nothing(bool cluster)
 {
+    need_sentinel_discovery();
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinels = 4});
     rl_report *report = new_report();
     vouch_for(d->url, NULL);
@@ -335,9 +324,6 @@ static void a_successor_is_verified_anew(bool cluster)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.routed = true, .discovered = true});
     ts_server *stale = ts_sentinel_at(d, 0), *again = ts_sentinel_at(d, 1);
-    if (!has_users(d)) {
-        return;
-    }
     vouch_for(d->url, NULL);
     ts_ok(again, "ACL SETUSER default -info");
     rl_client *client = strict_client(d->url, TIMEOUT_MS);
@@ -367,11 +353,9 @@ static void monitoring_anew_takes_the_vote(bool cluster)
 
 static void a_user_without_info_locks_and_is_warned(bool cluster)
 {
+    need_sentinel_discovery();
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     const char *url = url_by_name("?sentinels=3&sentinel_username=poll&sentinel_password=pw");
-    if (!has_users(d)) {
-        return;
-    }
     vouch_for(d->url, NULL);
     RESOLVE_TO(port_of_sentinel(d, 0));
     for (int i = 0; i < 3; i++) {
@@ -429,6 +413,7 @@ static int notices_of(const char *url, char ret_text[1024])
 
 static void unlisted_ones_are_logged(bool cluster)
 {
+    need_sentinel_discovery();
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     char text[1024];
     vouch_for(d->url, NULL);
@@ -472,8 +457,8 @@ static void the_leader_of_a_failover_votes(bool cluster)
     rl_lock_free(lock);
     rl_client_free(client);
     ts_check(is_reconfiguring(leader), "the failover has ended, so this shows nothing");
-    if (!has_users(d)) {
-        return;
+    if (ts_servers_are_before(6, 2)) {
+        ts_skip_program("the rest needs Sentinel users, from Redis 6.2");
     }
     snprintf(url, sizeof url, "%s?sentinel_username=poll&sentinel_password=pw", d->url);
     allow_only(d, 1, "+sentinel|master");
