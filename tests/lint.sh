@@ -147,9 +147,10 @@ lint_python() {
     "$ruff" check --quiet --no-cache --config tests/lint/ruff.toml "$@"
 }
 
+# The result must not depend on the stubs that happen to be installed, such as those of python3-typeshed.
 check_types() {
     need mypy
-    mypy --strict --no-error-summary --cache-dir "$work/mypy" "$@"
+    mypy --strict --no-site-packages --no-error-summary --cache-dir "$work/mypy" "$@"
 }
 
 # Each file is a program together with the worker.go beside it. Debian 12's Go is too old for the peers.

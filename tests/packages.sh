@@ -30,6 +30,8 @@ package_there() {
     abigail-tools) command -v abidiff ;;
     lua-check) command -v luacheck ;;
     python3-venv) /usr/bin/python3 -c 'import ensurepip' ;;
+    python3-pip) python3 -c 'import pip' ;;
+    python3-typeshed) [ -e /usr/lib/python3/dist-packages/redis-stubs ] ;;
     python3-yaml) /usr/bin/python3 -c 'import yaml' ;;
     debhelper) command -v dh ;;
     dpkg-dev) command -v dpkg-buildpackage ;;
@@ -124,17 +126,35 @@ packages_advise() {
     echo "Install them, then run this again (these names are untested):  $manager ${names[*]}"
 }
 
+packages_oldest_meson() {
+    sed -n "s/^  meson_version: '>=\(.*\)',$/\1/p" "$packages_root/meson.build"
+}
+
+# Some distributions package a meson that is too old. Without --upgrade, pip would be content with that one.
+packages_check_meson() {
+    local found oldest
+    found=$(meson --version) oldest=$(packages_oldest_meson)
+    printf '%s\n' "$oldest" "$found" | sort -CV && return 0
+    echo "$(command -v meson) is version $found, but redlatch needs $oldest or later."
+    echo "Install a newer one with pip (the package python3-pip), then run this again:  pip3 install --upgrade meson"
+    [ "$(id -u)" -eq 0 ] || echo "pip puts it into ~/.local/bin, which must come first in your PATH."
+    exit 1
+}
+
 packages_need() {
     local missing
     packages_link_valkey
     read -ra missing <<<"$(packages_missing "$@")"
-    [ ${#missing[@]} -eq 0 ] && return 0
-    packages_install "${missing[@]}" || true
-    read -ra missing <<<"$(packages_missing "$@")"
-    [ ${#missing[@]} -eq 0 ] && return 0
-    echo "Missing, and could not be installed (names of Debian's packages): ${missing[*]}"
-    packages_advise "${missing[@]}"
-    exit 1
+    if [ ${#missing[@]} -gt 0 ]; then
+        packages_install "${missing[@]}" || true
+        read -ra missing <<<"$(packages_missing "$@")"
+    fi
+    if [ ${#missing[@]} -gt 0 ]; then
+        echo "Missing, and could not be installed (names of Debian's packages): ${missing[*]}"
+        packages_advise "${missing[@]}"
+        exit 1
+    fi
+    [[ " $* " != *' meson '* ]] || packages_check_meson
 }
 
 packages_want() {
