@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -496,14 +497,33 @@ static void detach_refuses_what_cannot_be_handed_over(void **state)
     ts_equal(rl_hiredis_detach(redisConnect("127.0.0.1", ts_server_port(P1))), -ECONNREFUSED);
 }
 
+/* hiredis gives a failed socket() the same code as a name that does not resolve. */
+static void detach_tells_that_no_descriptor_is_left(void **state)
+{
+    struct rlimit usual;
+
+    (void)state;
+    ts_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    ts_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
+    int result = rl_hiredis_detach(redisConnect("127.0.0.1", ts_server_port(P1)));
+    ts_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    ts_equal(result, -EMFILE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(auth_and_select_survive_a_restart), REAL_TEST(the_callback_gets_each_endpoint),
-        REAL_TEST(the_callback_may_choose_resp3),     REAL_TEST(socket_options_are_added_and_kept),
-        REAL_TEST(bad_results_are_reported),          REAL_TEST(a_failing_callback_is_called_with_back_off),
-        REAL_TEST(a_hanging_callback_is_called_once), REAL_TEST(a_client_is_freed_while_a_callback_hangs),
-        REAL_TEST(connect_free_needs_a_client),       REAL_TEST(detach_refuses_what_cannot_be_handed_over),
+        REAL_TEST(auth_and_select_survive_a_restart),
+        REAL_TEST(the_callback_gets_each_endpoint),
+        REAL_TEST(the_callback_may_choose_resp3),
+        REAL_TEST(socket_options_are_added_and_kept),
+        REAL_TEST(bad_results_are_reported),
+        REAL_TEST(a_failing_callback_is_called_with_back_off),
+        REAL_TEST(a_hanging_callback_is_called_once),
+        REAL_TEST(a_client_is_freed_while_a_callback_hangs),
+        REAL_TEST(connect_free_needs_a_client),
+        REAL_TEST(detach_refuses_what_cannot_be_handed_over),
+        REAL_TEST(detach_tells_that_no_descriptor_is_left),
     };
     return REAL_RUN("connect callback", tests);
 }

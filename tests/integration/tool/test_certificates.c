@@ -361,10 +361,34 @@ static void a_hanging_file_does_not_hold_up_the_keeper(void **state)
     expect_end(&holder, "holder", LOST);
 }
 
+static void expect_piped_key_to_be_named(const char *arguments, int status)
+{
+    static const char script[] = "cat client.pem | \"$0\" $1 --ca-file ca.pem --cert-file client.pem --key-file /dev/stdin $2";
+    char command[16];
+    size_t length = strcspn(arguments, " ");
+
+    snprintf(command, sizeof command, "%.*s", (int)length, arguments);
+    output_of((const char *[]){"sh", "-c", script, TOOL, command, arguments + length, NULL});
+    ts_check(output_end == status && strstr(output, "reads any TLS files again") && !strstr(output, "agreed") &&
+                 !strstr(output, "allocate") && !strstr(output, "out of memory"),
+             "%s: status %d: %s", arguments, output_end, output);
+}
+
+static void a_second_client_cannot_read_a_piped_key(void **state)
+{
+    (void)state;
+    start_servers(1);
+    expect_piped_key_to_be_named("run -t 10s --max-ttl 10s --every 5m job true", 0);
+    expect_piped_key_to_be_named("doctor --samples 1 --pin", 64);
+    expect_piped_key_to_be_named("bench --duration 1s", 71);
+    expect_piped_key_to_be_named("bench --drill --duration 1s", 71);
+}
+
 /* One case at a time: under ASan, one can need half a core, which is more than this program gets beside others. */
 TOOL_MAIN(1, "certificates", ts_test(new_ca_on_three_servers), ts_test(new_pair_on_three_servers), ts_test(new_ca_behind_sentinel),
           ts_test(new_pair_behind_sentinel), ts_test(new_ca_in_a_cluster), ts_test(new_pair_in_a_cluster),
           ts_test(one_refusal_can_rule_out_a_larger_quorum), ts_test(a_refusing_minority_is_not_followed),
           ts_test(one_refusing_sentinel_is_not_followed), ts_test(a_hanging_file_does_not_hold_up_the_keeper),
           ts_test(the_hold_after_a_job_follows), ts_test(only_sentinels_need_the_new_pair),
-          ts_test(a_pair_that_stays_refused_ends_the_tool), ts_test(an_expired_pair_is_replaced_in_an_outage))
+          ts_test(a_pair_that_stays_refused_ends_the_tool), ts_test(an_expired_pair_is_replaced_in_an_outage),
+          ts_test(a_second_client_cannot_read_a_piped_key))

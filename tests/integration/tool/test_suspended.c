@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_suspended.c - `run` and `elect` that are suspended before their command has started. */
+/* test_suspended.c - `run` and `elect` that are suspended, before or after their command has started. */
 #include "tool.h"
 
 #define RIVAL "0123456789abcdef0123456789abcdef"
@@ -106,6 +106,37 @@ static void the_wait_counts_from_its_start(void **state)
     unlock();
 }
 
+/* A first wait would give up after 10 s of outage. The enclosing run, whose name is the same, has other servers. */
+static void check_outage_after_resuming(bool reenter)
+{
+    ts_server *elsewhere = ts_server_start(NULL);
+
+    hold();
+    struct tool job = reenter ? start_job("run", "--urls", ts_server_url(elsewhere), "-t", "5m", "job", TOOL, "run", "--urls",
+                                          ts_server_url(server), "--reenter", "-v", "-t", "5m", "-c", "job", "exit 3")
+                              : start_job("run", "-v", "-t", "5m", "-c", "job", "exit 3");
+    let_it_miss_its_turn(&job, SIGTSTP);
+    ts_server_pause(server);
+    kill(-job.child.pid, SIGCONT);
+    await_text(&job, "retrying");
+    sleep_until(ts_mono_ms() + 13000);
+    ts_server_resume(server);
+    ts_equal(end_of(&job), 3);
+    ts_server_stop(elsewhere);
+}
+
+static void an_endless_wait_outlasts_an_outage_after_resuming(void **state)
+{
+    (void)state;
+    check_outage_after_resuming(false);
+}
+
+static void so_does_one_that_could_not_reenter(void **state)
+{
+    (void)state;
+    check_outage_after_resuming(true);
+}
+
 static struct tool start_every_behind_a_reader(const char *period)
 {
     char path[300];
@@ -199,7 +230,52 @@ static void a_command_that_has_started_keeps_its_lock(void **state)
     ts_equal(end_of(&job), -SIGTERM);
 }
 
-TOOL_MAIN(4, "suspended", ts_test(the_wait_counts_from_its_start), ts_test(every_gives_up_after_its_retry_time),
+/* Runs the script under `run` as a job of a shell that passes no hangup on, stops it, and closes the terminal. Returns its group. */
+static pid_t stop_and_hang_up(const char *script, int number)
+{
+    struct tool terminal = start_on_terminal("sh", "-c", "set -m; \"$@\"; echo stopped; exec sleep 600", "sh", TOOL, "run", "-v",
+                                             "-t", "6s", "--leftover", "wait", "-c", "job", script);
+
+    await_text(&terminal, "ready");
+    if (strchr(script, '&'))
+        await_text(&terminal, "left processes running");
+    pid_t group = child_of(terminal.child.pid);
+    ts_check(group > 1 && kill(-group, number) == 0, "there is no job");
+    await_text(&terminal, "stopped");
+    ts_check(dup2(STDERR_FILENO, terminal.child.in) >= 0, "dup2: errno %d", errno);
+    ts_equal(end_of(&terminal), -SIGHUP);
+    return group;
+}
+
+static void a_hangup_ends_a_suspended_job(void **state)
+{
+    static const char *const scripts[] = {"echo ready; exec sleep 600", "sleep 600 & echo ready"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++) {
+        pid_t group = stop_and_hang_up(scripts[i], SIGTSTP);
+        bool freed = ts_wait_absent(server, "rl:job", SOON);
+
+        if (!freed)
+            kill(-group, SIGKILL);
+        ts_check(freed, "it keeps its lock: %s", scripts[i]);
+    }
+}
+
+static void a_hangup_leaves_a_paused_job_alone(void **state)
+{
+    (void)state;
+    pid_t group = stop_and_hang_up("echo ready; exec sleep 600", SIGSTOP);
+    int rival = run_tool("run", "-t", "6s", "-w", "7s", "job", "true");
+
+    kill(-group, SIGKILL);
+    ts_equal(rival, 75);
+    ts_check(ts_wait_absent(server, "rl:job", SOON), "the lock has outlived the job");
+}
+
+TOOL_MAIN(4, "suspended", ts_test(an_endless_wait_outlasts_an_outage_after_resuming), ts_test(so_does_one_that_could_not_reenter),
+          ts_test(a_hangup_ends_a_suspended_job), ts_test(a_hangup_leaves_a_paused_job_alone),
+          ts_test(the_wait_counts_from_its_start), ts_test(every_gives_up_after_its_retry_time),
           ts_test(every_retries_only_for_the_rest_of_that_time), ts_test(a_command_that_has_started_keeps_its_lock),
           ts_test(a_waiter_gives_the_lock_back), ts_test(a_standby_gives_the_lock_back),
           ts_test(every_runs_if_it_is_resumed_in_time), ts_test(a_suspended_job_can_be_killed),
