@@ -27,6 +27,13 @@ REDIS_DB=1 "$1" "${SERVER_URLS[0]}" job
 redis-cli "${address[@]}" info commandstats | grep '^cmdstat_select:calls=1,'
 redis-cli "${address[@]}" config set requirepass sesame
 REDIS_PASSWORD=sesame "$1" "${SERVER_URLS[0]}" job
+# The server speaks no TLS, so it would count a password that was sent before the handshake.
+redis-cli "${address[@]}" --no-auth-warning -a sesame config resetstat
+plain=${SERVER_URLS[0]}
+for url in "${plain/redis/rediss}" "${plain/redis/VALKEYS}" "$plain?ssl=true" "$plain?db=0&tls=true"; do
+    REDIS_PASSWORD=sesame fails timeout 5 "$1" "$url" job
+done
+redis-cli "${address[@]}" --no-auth-warning -a sesame info commandstats | grep '^cmdstat_auth:calls=1,' # this one's own
 for example in "${@:2}"; do
     fails "$example" "${SERVER_URLS[0]}" job
 done

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "compat"))
-from harness import PATIENCE_S, ROOT, Broken, Servers, background, eventually, expect, expect_equal, output, ports, run
+from harness import PATIENCE_S, ROOT, Broken, Servers, background, eventually, expect, expect_equal, output, ports, run, server_info
 
 __all__ = ["PATIENCE_S", "Broken", "Redis", "background", "build", "eventually", "expect", "expect_equal", "output", "ports", "run"]
 
@@ -21,6 +21,10 @@ class Redis(Servers):
 
     def options(self, _index):
         return ["--bind", "127.0.0.1", "--port", self.port]
+
+    @property
+    def pid(self):
+        return int(server_info(self.sockets[0], "process_id"))
 
     def holds(self, name):
         return self.command("EXISTS", f"rl:{name}") == ["1"]

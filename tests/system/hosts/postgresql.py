@@ -79,9 +79,11 @@ def like_an_advisory_lock(cluster, redis, pool):
 
     meet = f"\\! redis-cli -p {redis.port} RPUSH {{}} here; redis-cli -p {redis.port} BLPOP {{}} {PATIENCE_S}"
     orders = [(LOCK, meet.format("a", "b"), other), (other, meet.format("b", "a"), LOCK)]
-    errors = sorted(pool.map(lambda order: cluster.psql("\\set VERBOSITY verbose", "BEGIN", *order, "COMMIT").stderr, orders))
-    expect(not errors[0] and "40P01" in errors[1], f"a deadlock: {errors}")
-    yield "one of two transactions in a deadlock gets an error"
+    for interval in ("0", "1s", "100ms"):
+        begin = ["\\set VERBOSITY verbose", f"SET client_connection_check_interval = '{interval}'", "SET lock_timeout = '30s'", "BEGIN"]
+        errors = sorted(pool.map(lambda order, begin=begin: cluster.psql(*begin, *order, "COMMIT").stderr, orders))
+        expect(not errors[0] and "40P01" in errors[1], f"a deadlock, with a connection check of {interval}: {errors}")
+    yield "one of two transactions in a deadlock gets an error, also while connections are checked"
 
     expect("without restarting" in cluster.psql("SET redlatch.urls = ''").stderr, "a session has changed the URLs")
     yield "new URLs need a restart"
@@ -92,6 +94,21 @@ def like_an_advisory_lock(cluster, redis, pool):
     eventually(lambda: "NOREPLICAS" in cluster.psql("SET lock_timeout = 100", LOCK).stderr, "the cause in the error")
     redis.command("CONFIG", "SET", "min-replicas-to-write", 0)
     yield "both timeouts name the cause of an outage"
+
+
+def in_an_outage(cluster, redis):
+    """A node timeout for each lock would add up to 25 s. After the pause of 11 s, the leases have ended too."""
+    pid = redis.pid
+    for pause in (0, 11):
+        batch = f"SELECT count(redlatch_xact_lock('batch-{pause}-' || n)) FROM generate_series(1, 100) n"
+        hang = f"\\! kill -STOP {pid}; sleep {pause}"
+        try:
+            done = cluster.psql("BEGIN", batch, hang, "\\timing on", "COMMIT")
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        took = float(re.search(r"Time: ([0-9.]+) ms", done.stdout)[1])
+        expect("WARNING" in done.stderr and took < 8000, f"after {pause} s of an outage, COMMIT took {took} ms: {done.stderr[-300:]}")
+    yield "in an outage, the end of a transaction does not wait for each of its locks"
 
 
 def checks(directory):
@@ -130,6 +147,7 @@ def checks(directory):
         yield "an error releases the lock"
 
         yield from like_an_advisory_lock(cluster, redis, pool)
+        yield from in_an_outage(cluster, redis)
 
         steal = f"\\! redis-cli -p {redis.port} SET rl:job another PX 12000"
         done = cluster.psql("BEGIN", LOCK, "UPDATE counter SET n = -1", steal, "SELECT pg_sleep(10)", "COMMIT")
