@@ -62,30 +62,31 @@ static void the_check_probes_every_shard(void **state)
     end(client);
 }
 
-static void count_name(const void *name, size_t length, void *count)
+static char names[SHARDS][32];
+
+static void mark_found(const void *name, size_t length, void *found)
 {
-    (void)name, (void)length;
-    ++*(int *)count;
+    for (int i = 0; i < SHARDS; i++)
+        ((bool *)found)[i] |= strlen(names[i]) == length && memcmp(names[i], name, length) == 0;
 }
 
 static void the_search_walks_every_shard(void **state)
 {
     uint64_t cursor = 0;
-    int found = 0;
+    bool found[SHARDS] = {false};
 
     (void)state;
     deploy();
     for (int i = 0; i < SHARDS; i++) {
-        char name[32];
-
-        ts_name_on(cluster, cluster->members[i].server, "rl:", "job", 0, name);
-        ts_ok(cluster->members[i].server, "SET rl:%s 0123456789abcdef0123456789abcdef PX 600000", name);
+        ts_name_on(cluster, cluster->members[i].server, "rl:", "job", 0, names[i]);
+        ts_ok(cluster->members[i].server, "SET rl:%s 0123456789abcdef0123456789abcdef PX 600000", names[i]);
     }
     rl_client *client = client_whose_first_poll_fails();
     do
-        ts_equal(rl_find_locks(client, 0, "*", &cursor, count_name, &found, NULL), RL_OK);
+        ts_equal(rl_find_locks(client, 0, "*", &cursor, mark_found, found, NULL), RL_OK);
     while (cursor);
-    ts_equal(found, SHARDS);
+    for (int i = 0; i < SHARDS; i++)
+        ts_check(found[i], "shard %d was not searched", i);
     end(client);
 }
 
