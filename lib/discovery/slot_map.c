@@ -323,7 +323,7 @@ bool rli_slot_map_tally(struct rli_slot_map *ret, const struct rli_slot_map *con
     ret_tally->unanimous = vote.count == ret_tally->voters;
 
     uint32_t majority = vote.sources / 2 + 1;
-    uint32_t to_confirm = vote.cluster ? rli_votes_to_confirm(vote.sources) : majority;
+    uint32_t to_confirm = vote.cluster && vote.sources <= 2 ? vote.sources - 1 : majority;
 
     for (uint32_t slot = 0, last; slot < RLI_SLOTS; slot = last + 1) {
         last = advance(&vote, slot);

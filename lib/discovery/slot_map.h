@@ -61,12 +61,6 @@ enum rli_added { RLI_ADDED, RLI_ADD_TOO_MANY, RLI_ADD_NO_MEMORY };
 enum rli_added rli_slot_map_add(struct rli_slot_map *map, uint32_t first, uint32_t last, const struct rli_primary *primary,
                                 bool confirmed);
 
-/* In a cluster, a canary needs this many votes besides that of its own primary (T3). */
-static inline uint32_t rli_votes_to_confirm(uint32_t primaries)
-{
-    return primaries <= 2 ? primaries - 1 : primaries / 2 + 1;
-}
-
 struct rli_tally {
     uint32_t sources;   /* the majority is more than half of these */
     uint32_t voters;    /* answers from distinct sources */
