@@ -2,13 +2,12 @@
 # SPDX-License-Identifier: MIT
 # Builds with the oldest meson, Python and CMake of docs/packaging.md, and against glibc 2.28. Nothing that it builds is run.
 #
-# usage: tests/system/minimums.sh DIRECTORY [TARGET...]    meson's targets, by default all
+# usage: tests/system/minimums.sh DIRECTORY
 #
 # meson comes from pip, and the rest from conda-forge. hiredis and cmocka are this system's; libevent and OpenSSL are left out.
 set -euo pipefail
 mkdir -p "$1"
 work=$(realpath "$1")
-shift
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/packages.sh
 . tests/packages.sh
@@ -48,7 +47,7 @@ glibc=$(printf '#include <features.h>\n__GLIBC__ __GLIBC_MINOR__\n' | old-cc -E 
 
 meson setup "$work/meson" -Doptimization=0 -Ddebug=false -Dwerror=true -Dtests=enabled -Dbench=true -Dtls=disabled -Devent=disabled \
     -Dhiredis_private=disabled
-ninja -C "$work/meson" "$@"
+ninja -C "$work/meson"
 echo "ok: meson $(meson --version), $(python3 --version), glibc $glibc"
 cmake -S . -B "$work/cmake" -GNinja -DREDLATCH_TLS=OFF -DBUILD_SHARED_LIBS=ON -DPython3_EXECUTABLE="$work/bin/python3"
 ninja -C "$work/cmake"
