@@ -19,7 +19,7 @@ if [ ! -x "$tools/bin/meson" ]; then
     conda_install "$tools" python=3.7 pip cmake=3.16 sysroot_linux-64=2.28
     "$tools/bin/python3" -m pip install -q "meson==$(packages_oldest_meson)"
 fi
-rm -rf "$work"/{bin,include,lib,meson,cmake}
+rm -rf "${work:?}"/{bin,include,lib,meson,cmake}
 mkdir "$work"/{bin,include,lib}
 
 # borrow NAME HEADER: copies a library out of the system's directories, which also hold the newer glibc.

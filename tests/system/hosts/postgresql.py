@@ -80,7 +80,8 @@ def like_an_advisory_lock(cluster, redis, pool):
     meet = f"\\! redis-cli -p {redis.port} RPUSH {{}} here; redis-cli -p {redis.port} BLPOP {{}} {PATIENCE_S}"
     orders = [(LOCK, meet.format("a", "b"), other), (other, meet.format("b", "a"), LOCK)]
     for interval in ("0", "1s", "100ms"):
-        begin = ["\\set VERBOSITY verbose", f"SET client_connection_check_interval = '{interval}'", "SET lock_timeout = '30s'", "BEGIN"]
+        settings = f"SET client_connection_check_interval = '{interval}'; SET lock_timeout = '30s'"
+        begin = ["\\set VERBOSITY verbose", settings, "BEGIN"]
         errors = sorted(pool.map(lambda order, begin=begin: cluster.psql(*begin, *order, "COMMIT").stderr, orders))
         expect(not errors[0] and "40P01" in errors[1], f"a deadlock, with a connection check of {interval}: {errors}")
     yield "one of two transactions in a deadlock gets an error, also while connections are checked"
@@ -107,7 +108,7 @@ def in_an_outage(cluster, redis):
         finally:
             os.kill(pid, signal.SIGCONT)
         took = float(re.search(r"Time: ([0-9.]+) ms", done.stdout)[1])
-        expect("WARNING" in done.stderr and took < 8000, f"after {pause} s of an outage, COMMIT took {took} ms: {done.stderr[-300:]}")
+        expect("WARNING" in done.stderr and took < 8000, f"after {pause} s, COMMIT took {took} ms: {done.stderr[-300:]}")
     yield "in an outage, the end of a transaction does not wait for each of its locks"
 
 
