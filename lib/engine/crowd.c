@@ -224,6 +224,16 @@ bool rli_heat_has_pollers(const struct rli_heat *heat, uint32_t hash, rli_instan
     return heat->slots[hash % RLI_HEAT_SLOTS].hash == hash && now < heat->slots[hash % RLI_HEAT_SLOTS].pollers_until;
 }
 
+void rli_heat_note_holder(struct rli_heat *heat, uint32_t hash, rli_instant now)
+{
+    occupy(heat, hash)->holder_until = rli_add(now, 1000 * RLI_MS);
+}
+
+bool rli_heat_knows_holder(const struct rli_heat *heat, uint32_t hash, rli_instant now)
+{
+    return heat->slots[hash % RLI_HEAT_SLOTS].hash == hash && now < heat->slots[hash % RLI_HEAT_SLOTS].holder_until;
+}
+
 void rli_heat_note_stale(struct rli_heat *heat, uint32_t hash, uint32_t nodes, rli_instant until)
 {
     struct rli_heat_slot *slot = occupy(heat, hash);

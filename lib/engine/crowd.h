@@ -56,6 +56,7 @@ struct rli_heat {
         rli_instant until;
         rli_instant arrived;       /* when the last wait began */
         rli_instant pollers_until; /* clients that do not queue are taken to contend until then */
+        rli_instant holder_until;  /* a refused try-lock does not ask for the holder until then (G6) */
         rli_instant stale_until;
         uint32_t stale; /* nodes that have a stale key of it, until then */
     } slots[RLI_HEAT_SLOTS];
@@ -74,6 +75,10 @@ void rli_heat_note_rank(struct rli_heat *heat, uint32_t hash, int64_t rank); /* 
 /* The lock was released without a word to its queue: clients that poll contend for it. */
 void rli_heat_note_pollers(struct rli_heat *heat, uint32_t hash, rli_instant now);
 bool rli_heat_has_pollers(const struct rli_heat *heat, uint32_t hash, rli_instant now);
+
+/* A try-lock has asked for the holder, whose lease was not too long. */
+void rli_heat_note_holder(struct rli_heat *heat, uint32_t hash, rli_instant now);
+bool rli_heat_knows_holder(const struct rli_heat *heat, uint32_t hash, rli_instant now);
 
 void rli_heat_note_stale(struct rli_heat *heat, uint32_t hash, uint32_t nodes, rli_instant until);
 uint32_t rli_heat_stale_nodes(const struct rli_heat *heat, uint32_t hash, rli_instant now);

@@ -74,7 +74,7 @@ static const struct family {
     {NULL, NULL, NULL, "by=\"renewal\"", "result", rli_result_names, OF_RENEWAL, AT(renewals)},
     {"renewal_slack_ratio", "histogram", "Part of the lease that was left when a renewal succeeded.", .shape = RATIOS, AT(slack)},
     {"jeopardies_total", "counter", "How often a lock's renewal began to fail.", AT(jeopardies)},
-    {"mixed_ttls_total", "counter", "Signs that a name's ttls differ while max_ttl_ms is not set.", AT(mixed_ttls)},
+    {"mixed_ttls_total", "counter", "Acquisitions that failed because the holder's ttl exceeds max_ttl_ms.", AT(mixed_ttls)},
     {"locks_lost_total", "counter", "Locks lost while they were held, by reason.", NULL, "reason", rli_reason_names, OF_LOSS,
      AT(lost)},
     {"node_requests_total", "counter", "Requests to a server, by outcome.", NULL, "outcome", outcomes, OF_REQUEST,

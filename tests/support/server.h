@@ -30,9 +30,10 @@ typedef struct ts_server_options {
     const char *password;   /* NULL = that of --requirepass in args, if any */
     const char *config;     /* a configuration file, which a Sentinel needs; relative to the server's directory; copied */
     int port;               /* one that the caller has reserved; 0 = any */
+    bool unvouched;         /* it stays empty at its first start, and so has a grace period */
 } ts_server_options;
 
-/* Start a server and wait until it answers PING. args: NULL-terminated, or NULL. */
+/* Start a server, wait until it answers PING, and vouch for it. args: NULL-terminated, or NULL. */
 ts_server *ts_server_start(const char *const *args);
 ts_server *ts_server_start_with(const ts_server_options *options);
 /* Only prepares a server, so that files can be put into its directory. ts_server_launch starts it. */
@@ -49,6 +50,10 @@ void ts_server_restart(ts_server *server);
 /* The same in two steps: other things may be done while it comes up. */
 void ts_server_launch(ts_server *server);
 void ts_server_await(ts_server *server);
+
+/* Writes a vouched canary for that prefix, so that the server grants locks at once. Returns false if it refuses the key, as a replica or
+ * a cluster's node does. Never call this after the fault under test. */
+bool ts_vouch(ts_server *server, const char *prefix);
 
 void ts_server_pause(ts_server *server);  /* SIGSTOP; returns when all of it stands still */
 void ts_server_resume(ts_server *server); /* SIGCONT; no effect on a running one */
