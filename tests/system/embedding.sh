@@ -6,7 +6,6 @@ set -euo pipefail
 # shellcheck source=tests/system/fleet/servers.sh
 . "$(dirname "$0")/fleet/servers.sh"
 servers_start 1 tcp
-servers_vouch
 unset REDIS_DB REDIS_PASSWORD
 read -ra address <<<"${SERVER_CLI[0]}"
 

@@ -6,5 +6,4 @@ set -euo pipefail
 # shellcheck source=tests/system/fleet/servers.sh
 . "$(dirname "$0")/fleet/servers.sh"
 servers_start 1 unix
-servers_vouch
 LD_LIBRARY_PATH=$(dirname "$1") python3 "$(dirname "$0")/python_example.py" "${SERVER_URLS[0]#unix://}"

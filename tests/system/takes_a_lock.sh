@@ -6,7 +6,6 @@ set -euo pipefail
 # shellcheck source=tests/system/fleet/servers.sh
 . "$(dirname "$0")/fleet/servers.sh"
 servers_start 1 unix
-servers_vouch
 read -ra address <<<"${SERVER_CLI[0]}"
 
 for program in "$@"; do

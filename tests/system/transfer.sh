@@ -7,7 +7,6 @@ transfer=$1
 # shellcheck source=tests/system/fleet/servers.sh
 . "$(dirname "$0")/fleet/servers.sh"
 servers_start 1 tcp
-servers_vouch
 
 read -ra address <<<"${SERVER_CLI[0]}"
 cli() {
