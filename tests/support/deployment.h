@@ -25,6 +25,7 @@ typedef struct ts_deployment_options {
     int sentinels;                 /* 0 = 3 */
     int64_t detection_ms;          /* down-after-milliseconds or cluster-node-timeout; 0 = 60 s, so only forced failovers happen */
     bool discovered;               /* `url` has ?sentinels=, and only the first Sentinel as its host */
+    bool unvouched;                /* The servers stay empty at the start and after a reset, and so have a grace period. */
     bool routed;                   /* all traffic passes a ts_router, so that links can be cut */
     const char *password;          /* of the data servers; it is part of `url`, so use only letters and digits */
     const char *sentinel_password; /* likewise */
@@ -62,8 +63,12 @@ void ts_deployment_stop(ts_deployment *d); /* NULL is fine */
 
 /* Heals all links, resumes members, restarts dead ones empty, and waits until they agree and every replica has caught up. */
 void ts_deployment_recover(ts_deployment *d);
-/* The same; it also empties the data servers and resets all counters. Slots stay where they are, and promoted replicas promoted. */
+/* The same; it also empties the data servers, vouches for them as at the start, and resets all counters. Slots stay where they are,
+ * and promoted replicas promoted. */
 void ts_deployment_reset(ts_deployment *d);
+/* Writes a vouched canary on each primary, for a prefix without a hash tag. Unless a deployment is `unvouched`, it starts with this for
+ * "rl:". Never call this after the fault under test. */
+void ts_deployment_vouch(ts_deployment *d, const char *prefix);
 
 /* ---- Who is who ------------------------------------------------------------------------------------------------------------ */
 

@@ -306,8 +306,10 @@ static bool answer_honestly(ts_player *player, const ts_words *words)
         return send_text(player, "*2\r\n:1\r\n") && send_bulk(player, text);
     }
     if (ts_resp_is(words, "INFO")) {
-        snprintf(text, sizeof text, "# Server\r\nredis_version:7.0.15\r\nrun_id:%040d\r\ntcp_port:%d\r\n", player->hostile->port,
-                 player->hostile->port);
+        snprintf(text, sizeof text,
+                 "# Server\r\nredis_version:7.0.15\r\nrun_id:%040d\r\ntcp_port:%d\r\n"
+                 "# Memory\r\nmaxmemory_policy:noeviction\r\n# Stats\r\nevicted_keys:0\r\n",
+                 player->hostile->port, player->hostile->port);
         return send_bulk(player, text);
     }
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {

@@ -54,6 +54,8 @@ void ts_server_await(ts_server *server);
 /* Writes a vouched canary for that prefix, so that the server grants locks at once. Returns false if it refuses the key, as a replica or
  * a cluster's node does. Never call this after the fault under test. */
 bool ts_vouch(ts_server *server, const char *prefix);
+/* The same for any key. `epoch` is "" or, behind Sentinel, a field such as "e0:". */
+bool ts_vouch_at(ts_server *server, const char *key, const char *epoch);
 
 void ts_server_pause(ts_server *server);  /* SIGSTOP; returns when all of it stands still */
 void ts_server_resume(ts_server *server); /* SIGCONT; no effect on a running one */
@@ -103,7 +105,8 @@ bool ts_del(ts_server *server, const char *key);
 int64_t ts_pttl(ts_server *server, const char *key); /* -1 no expiry, -2 no key */
 bool ts_exists(ts_server *server, const char *key);
 void ts_flush(ts_server *server); /* FLUSHALL, after the requests that have already arrived on other connections */
-int64_t ts_dbsize(ts_server *server);
+int64_t
+ts_dbsize(ts_server *server); /* This leaves out the canary of the last ts_vouch, but counts any that a client has written. */
 bool ts_wait_absent(ts_server *server, const char *key, int64_t ms);  /* polls; false if it is still there after ms */
 bool ts_wait_present(ts_server *server, const char *key, int64_t ms); /* polls; false if it did not appear within ms */
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* real.h - what the tests against real servers share: P1, P2 and P3, clients of them, and questions about what a call left behind.
  *
- * The three servers live as long as the program; each test finds them running, empty, with their counters at 0. A test that changes
- * a server's configuration starts one of its own.
+ * The three servers live as long as the program; each test finds them running, with a vouched canary as their only key, and with their
+ * counters at 0. A test that changes a server's configuration starts one of its own.
  *
  * The machine may be busy: where nothing is meant to time out, clients are `patient` and leases long. */
 #ifndef RLT_REAL_H
@@ -52,6 +52,7 @@ static inline void make_fresh(ts_server *server)
         ts_server_restart(server);
     ts_server_resume(server);
     ts_flush(server);
+    ts_vouch(server, "rl:");
     ts_command(server, "CONFIG RESETSTAT");
 }
 
