@@ -15,7 +15,7 @@
  *   --wipe    1: killed servers come back empty; then two may claim a lock, but tokens must rise all the same
  *
  *   --forget  1: killed servers come back empty or with an older snapshot, others are flushed, and the clients look out for it
- *             (RL_TRUST_STRICT): no two may claim a lock. 2: the same, but they do not (RL_TRUST_ALL), to see what it is for
+ *             (RL_TRUST_AUTO): no two may claim a lock. 2: the same, but they do not (RL_TRUST_ALL), to see what it is for
  *
  *   --steps   1, with --forget: clocks of servers are put forward, too, each time when all clients have got to know them. So no client is killed
  *
@@ -464,7 +464,7 @@ int main(int argc, char **argv)
     storm.log->steps = steps != 0;
     storm.log->lagging = lag != 0;
     storm.log->sharing = sharing != 0;
-    storm.log->trust = forget == 1 || (!forget && (sentinel || cluster)) ? RL_TRUST_STRICT : RL_TRUST_ALL;
+    storm.log->trust = forget == 1 || (!forget && (sentinel || cluster)) ? RL_TRUST_AUTO : RL_TRUST_ALL;
     atomic_store(&storm.log->seed, (uint64_t)seed);
     storm.clients = clients < 1 ? 1 : clients > STORM_CLIENTS ? STORM_CLIENTS : (int)clients;
     printf("seed %" PRId64 ", %" PRId64 " s, %d clients\n", seed, seconds, storm.clients);

@@ -275,7 +275,7 @@ void topology_start(struct topology_storm *storm, bool cluster)
     }
     rl_options options = storm_options(storm->log);
     rl_client *client = NULL;
-    options.trust = RL_TRUST_STRICT;
+    options.trust = RL_TRUST_AUTO;
     options.node_timeout_ms = 10000;
     ts_equal(rl_client_new(storm->d->url, &options, &client, NULL), RL_OK);
     ts_equal(rl_client_vouch(client, NULL), RL_OK);

@@ -17,7 +17,9 @@ static void begin_known(uint32_t trust)
     rl_options options = test_options();
 
     options.trust = trust;
+    options.max_ttl_ms = TTL;
     begin_with(1, &options);
+    vouch_for_all();
     assert_int_equal(let_go(hold("z", TTL)), RL_OK);
     pass(TTL * MS);
     memset(calls, 0, sizeof calls);

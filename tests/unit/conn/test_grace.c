@@ -5,20 +5,32 @@
 
 enum { TTL = 1000, GRACE = 1012 /* of that ttl: 1 ms more, by a clock that may be 1 % slow */, SOON = 100 };
 
-static void begin_trusting(uint32_t count, uint32_t trust)
+static void begin_up_to(uint32_t count, uint32_t trust, int64_t max_ttl_ms)
 {
     rl_options options = test_options();
 
     options.trust = trust;
+    options.max_ttl_ms = max_ttl_ms;
     begin_with(count, &options);
+}
+
+static void begin_trusting(uint32_t count, uint32_t trust)
+{
+    begin_up_to(count, trust, TTL);
+}
+
+static void meet_servers(void)
+{
+    vouch_for_all();
+    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+    forget_logs();
 }
 
 /* A client whose servers are known. */
 static void begin_known(uint32_t count)
 {
     begin_trusting(count, RL_TRUST_AUTO);
-    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
-    forget_logs();
+    meet_servers();
 }
 
 /* Somebody else who wants it gets it when the grace period is over, and soon then. */
@@ -50,56 +62,22 @@ static int try_now(const char *name)
 
 /* ---- New servers -------------------------------------------------------------------------------------------------------------------- */
 
-static void new_servers_are_trusted_at_once(void **state)
+static void new_servers_have_a_grace_period(void **state)
 {
     (void)state;
-    for (uint32_t count = 1; count <= 3; count += 2) {
-        begin_trusting(count, RL_TRUST_AUTO);
-        drop(hold("a", TTL));
-        for (uint32_t i = 0; i < count; i++)
-            expect_log(i, "NO CANARY, ENROL, SET a#1 OK, CANARY");
-        end();
-    }
-}
-
-static void strict_waits_for_new_servers(void **state)
-{
-    (void)state;
-    for (uint32_t count = 1; count <= 3; count += 2) {
-        begin_trusting(count, RL_TRUST_STRICT);
-        expect_after_grace("a", GRACE);
-        end();
-    }
-}
-
-/* One that cannot be asked may know that the others have forgotten. */
-static void two_of_three_may_not_be_new(void **state)
-{
-    (void)state;
-    begin_trusting(3, RL_TRUST_AUTO);
-    net.servers[1].refuses = true;
-    assert_int_equal(try_now("a"), RL_BUSY);
-    expect_after_grace("a", GRACE - SOON);
-    end();
-}
-
-/* Another client is just finding them new: its canary is on the last one already. */
-static void two_clients_find_them_new(void **state)
-{
-    char canary[64];
-    struct rli_op *op = NULL;
-    (void)state;
-    begin_trusting(3, RL_TRUST_AUTO);
-    for (int i = 2; i >= 0; i--) {
-        int length = snprintf(canary, sizeof canary, "v1:0123456789abcdef:run-%d:0", i);
-        put_key(&net.servers[i], "redlatch-trust", canary, (size_t)length, 1000000 * MS);
-        if (i == 2) {
-            op = start_acquire("a", TTL, 0);
-            settle();
+    for (uint32_t trust = RL_TRUST_DEFAULT; trust <= RL_TRUST_STRICT; trust++)
+        for (uint32_t count = 1; count <= 3 && trust != RL_TRUST_ALL; count += 2) {
+            begin_trusting(count, trust);
+            expect_after_grace("a", GRACE);
+            end();
         }
-    }
-    pass(SOON * MS);
-    assert_int_equal(take(op, NULL), RL_OK);
+}
+
+static void the_grace_period_is_30_s_by_default(void **state)
+{
+    (void)state;
+    begin_up_to(1, RL_TRUST_DEFAULT, 0);
+    expect_after_grace("a", 30305);
     end();
 }
 
@@ -197,37 +175,11 @@ static void a_restarted_server_grants_nothing(void **state)
 /* D8: what was forgotten may live for longer than what is asked for. */
 static void the_grace_is_for_the_longest(void **state)
 {
-    rl_options options = test_options();
     (void)state;
-    options.trust = RL_TRUST_AUTO;
-    options.max_ttl_ms = 3 * TTL;
-    begin_with(1, &options);
-    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+    begin_up_to(1, RL_TRUST_AUTO, 3 * TTL);
+    meet_servers();
     restart(0, true);
     expect_after_grace("a", 3 * GRACE - 5);
-    end();
-}
-
-/* ... and its lock_delay_ms. */
-static void the_grace_is_for_the_delay_too(void **state)
-{
-    rl_request request;
-    rl_lock *lock;
-    struct rli_op *op;
-    (void)state;
-    begin_known(1);
-    restart(0, true);
-    rl_request_init(&request);
-    request.ttl_ms = TTL;
-    request.wait_ms = 60000;
-    lock = rli_lock_new(&net.client->env, "a", 1, NULL, RLI_FENCE_NONE, RLI_ROOM_FOR_DELAY);
-    rli_lock_set_delay(lock, TTL * MS);
-    op = start(rli_op_new_acquire(&net.client->engine, lock, &request));
-    rli_lock_unref(lock);
-    pass(2 * TTL * MS);
-    assert_false(op->finished);
-    pass(SOON * MS);
-    assert_int_equal(take(op, NULL), RL_OK);
     end();
 }
 
@@ -287,7 +239,7 @@ static void begin_with_lineage(void)
 {
     begin_trusting(1, RL_TRUST_AUTO);
     net.servers[0].data = 1;
-    assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+    meet_servers();
 }
 
 /* A replica would say the same to each of these releases. */
@@ -319,7 +271,7 @@ static void a_slow_grant_is_asked_about(void **state)
     for (int other = 0; other < 2; other++) {
         begin_with(1, &options);
         net.servers[0].data = 1;
-        assert_int_equal(let_go(hold("z", TTL)), RL_OK);
+        meet_servers();
         net.servers[0].deaf = true;
         struct rli_op *op = start_acquire("a", 10 * TTL, 0);
         pass(600 * MS);
@@ -344,18 +296,41 @@ static void a_write_after_a_silence_proves_nothing(void **state)
     end();
 }
 
-static void a_server_that_keeps_writing_is_not_asked(void **state)
+static void a_server_that_keeps_writing_is_asked_four_times_a_second(void **state)
 {
     (void)state;
     begin_with_lineage();
-    net.servers[0].infos = 0;
-    for (int i = 0; i < 10; i++) {
-        rl_lock *lock = hold("a", TTL);
-        pass(200 * MS);
-        assert_int_equal(let_go(lock), RL_OK);
-        pass(200 * MS);
+    net.servers[0].infos = net.servers[0].counts = 0;
+    for (int i = 0; i < 100; i++) {
+        pass(10 * MS);
+        assert_int_equal(let_go(hold("a", TTL)), RL_OK);
     }
-    assert_int_equal(net.servers[0].infos, 0);
+    assert_int_equal(net.servers[0].infos, 4);
+    assert_int_equal(net.servers[0].counts, 4);
+    end();
+}
+
+/* D14. It executes every write, so only INFO tells. */
+static void a_writable_replica_has_no_vote(void **state)
+{
+    (void)state;
+    begin_with_lineage();
+    rl_lock *held = hold("b", TTL);
+    net.servers[0].replica = true;
+    for (int i = 0; i < 24; i++) {
+        pass(10 * MS);
+        assert_int_equal(let_go(hold("a", TTL)), RL_OK);
+    }
+    pass(10 * MS);
+    for (int extends = 0; extends < 2; extends++) {
+        struct rli_op *op = extends ? start_extend(held, TTL) : start_acquire("a", TTL, 0);
+        settle();
+        assert_int_equal(op->results[0].outcome, RL_NODE_ERROR);
+        assert_non_null(strstr(op->results[0].text, "is a replica"));
+        assert_int_equal(take(op, NULL), RL_E_NO_QUORUM);
+    }
+    assert_int_equal(holder(&net.servers[0], "a"), 0);
+    drop(held);
     end();
 }
 
@@ -383,7 +358,7 @@ static void a_replica_with_its_old_id_is_no_master(void **state)
     (void)state;
     for (int greeted = 0; greeted < 2; greeted++) {
         begin_with_lineage();
-        rl_lock *lock = hold("b", 10 * TTL);
+        rl_lock *lock = hold("b", TTL);
         pass(300 * MS);
         net.servers[0].replica = true;
         if (greeted) {
@@ -393,7 +368,7 @@ static void a_replica_with_its_old_id_is_no_master(void **state)
         }
         struct rli_op *op = start_extend(lock, TTL);
         settle();
-        assert_int_equal(take(op, NULL), RL_OK);
+        assert_int_equal(take(op, NULL), RL_E_NO_QUORUM);
         net.servers[0].replica = false;
         net.servers[0].data++;
         assert_int_equal(try_now("a"), RL_BUSY);
@@ -438,8 +413,8 @@ static void a_vanished_run_id_is_a_change(void **state)
         begin_known(1);
         pass(600 * MS);
         net.servers[0].hides_run = hides;
-        assert_int_equal(try_now("a"), RL_OK);
-        expect_log(0, hides ? "SET a#2 OK, CANARY, RELEASE a#2 1, CANARY, CANARY, SET a#3 OK, CANARY" : "SET a#2 OK, CANARY");
+        assert_int_equal(try_now("a"), hides ? RL_E_AUTH : RL_OK);
+        assert_int_equal(holder(&net.servers[0], "a") != 0, !hides);
         assert_int_equal(net.servers[0].conn_count, 1 + hides);
         end();
     }
@@ -449,10 +424,11 @@ static void a_server_may_refuse_one_section_of_info(void **state)
 {
     (void)state;
     begin_trusting(1, RL_TRUST_AUTO);
+    vouch_for_all();
     net.servers[0].says_of_lineage = "-ERR no such section\r\n";
     assert_int_equal(try_now("a"), RL_OK);
     assert_null(net.servers[0].says_of_lineage);
-    expect_log(0, "NO CANARY, ENROL, SET a#1 OK, CANARY");
+    expect_log(0, "CANARY, SET a#1 OK, CANARY");
     end();
 }
 
@@ -597,7 +573,7 @@ static void a_forgotten_lock_is_released(void **state)
 
 /* ---- Clocks ------------------------------------------------------------------------------------------------------------------------------ */
 
-/* A server's clock is put forward: the key of a holder ends early. Whoever knew the clock before notices it; with STRICT all others, too. */
+/* A server's clock is put forward: the key of a holder ends early. Whoever knew the clock before notices it, and tells all others. */
 static void a_step_is_a_loss(void **state)
 {
     rl_lock *held;
@@ -610,7 +586,7 @@ static void a_step_is_a_loss(void **state)
         net.servers[0].ahead = 2 * TTL * MS;
         find_key(&net.servers[0], "a", 1, false)->expires = 0;
         assert_int_equal(try_now("a"), RL_BUSY);
-        expect_log(0, trust == RL_TRUST_AUTO ? "SET a#3 OK, CANARY, RELEASE a#3 1" : "SET a#3 OK, CANARY, ENROL, RELEASE a#3 1");
+        expect_log(0, "SET a#3 OK, CANARY, ENROL, RELEASE a#3 1");
         assert_int_equal(node_of(0)->counts->clock_steps, 1);
         assert_in_range(node_of(0)->counts->stepped_ns, 2 * TTL * MS - 20 * MS, 2 * TTL * MS + 20 * MS);
         cut(0); /* the canary of before the step says that the server is older than it is */
@@ -672,6 +648,7 @@ static void a_gift_of_the_grace_period_never_counts(void **state)
     begin_known(1);
     lose_keys(&net.servers[0]);
     expect_after_grace("a", GRACE);
+    drop(hold("b", TTL)); /* It reads the eviction policy again. */
     assert_true(proves(fake.now, 0));
     assert_false(proves(fake.now - 2 * SOON * MS, 0));
     end();
@@ -712,8 +689,8 @@ static void somebody_else_vouches(void **state)
     static const char canary[] = "v1:0123456789abcdef:run-0:0";
     struct rli_op *op;
     (void)state;
-    begin_trusting(1, RL_TRUST_STRICT);
-    op = start_acquire("a", 60 * TTL, 60000);
+    begin_up_to(1, RL_TRUST_STRICT, 60 * TTL);
+    op = start_acquire("a", TTL, 60000);
     pass(TTL * MS);
     put_key(&net.servers[0], "redlatch-trust", canary, sizeof canary - 1, 1000000 * MS);
     pass(500 * MS);
@@ -728,7 +705,7 @@ static void the_canary_is_denied(void **state)
     for (uint32_t trust = RL_TRUST_AUTO; trust <= RL_TRUST_STRICT; trust++) {
         begin_trusting(1, trust);
         net.servers[0].hides_canary = true;
-        assert_int_equal(try_now("a"), trust == RL_TRUST_AUTO ? RL_OK : RL_E_AUTH);
+        assert_int_equal(try_now("a"), RL_E_AUTH);
         end();
     }
 }
@@ -737,27 +714,28 @@ static void the_canary_is_denied(void **state)
 static void the_canary_is_allowed_later(void **state)
 {
     (void)state;
-    for (uint32_t trust = RL_TRUST_AUTO; trust <= RL_TRUST_STRICT; trust++) {
-        begin_trusting(1, trust);
-        for (int i = 0; i < 4; i++) {
-            net.servers[0].hides_canary = i < 3;
-            assert_int_equal(try_now("a"), trust == RL_TRUST_AUTO ? RL_OK : RL_E_AUTH);
-            pass(11000 * MS);
-        }
-        assert_int_equal(try_now("a"), RL_OK);
-        lose_keys(&net.servers[0]);
-        assert_int_equal(try_now("a"), RL_BUSY);
-        end();
+    begin_trusting(1, RL_TRUST_AUTO);
+    vouch_for_all();
+    for (int i = 0; i < 4; i++) {
+        net.servers[0].hides_canary = i < 3;
+        assert_int_equal(try_now("a"), RL_E_AUTH);
+        pass(11000 * MS);
     }
+    assert_int_equal(try_now("a"), RL_OK);
+    lose_keys(&net.servers[0]);
+    assert_int_equal(try_now("a"), RL_BUSY);
+    end();
 }
 
 /* ... while the client does nothing but extend. */
 static void a_holder_is_allowed_it_later(void **state)
 {
     (void)state;
-    begin_trusting(1, RL_TRUST_AUTO);
-    net.servers[0].hides_canary = true;
+    begin_up_to(1, RL_TRUST_AUTO, 30 * TTL);
+    meet_servers();
     rl_lock *lock = hold("a", 30 * TTL);
+    net.servers[0].hides_canary = true;
+    assert_int_equal(try_now("b"), RL_E_AUTH);
     net.servers[0].hides_canary = false;
     for (int flushed = 0; flushed < 2; flushed++) {
         pass(11000 * MS);
@@ -776,29 +754,200 @@ static void a_denied_canary_is_seldom_asked_for(void **state)
     (void)state;
     begin_trusting(1, RL_TRUST_AUTO);
     net.servers[0].hides_canary = true;
-    drop(hold("a", TTL));
+    assert_int_equal(try_now("a"), RL_E_AUTH);
     pass(11000 * MS);
     forget_logs();
-    drop(hold("b", TTL));
-    drop(hold("c", TTL));
-    expect_log(0, "SET b#2 OK, NO CANARY, SET c#3 OK");
+    assert_int_equal(try_now("b"), RL_E_AUTH);
+    assert_int_equal(try_now("c"), RL_E_AUTH);
+    expect_log(0, "NO CANARY");
     end();
+}
+
+/* ---- Evictions (R13) ---- */
+
+static void begin_evicting(void)
+{
+    begin_trusting(1, RL_TRUST_AUTO);
+    net.servers[0].evicts = true;
+    meet_servers();
+}
+
+static void evict(const char *name)
+{
+    find_key(&net.servers[0], name, strlen(name), false)->expires = 0;
+    net.servers[0].evicted++;
+}
+
+static void put_canary(const char *text)
+{
+    put_key(&net.servers[0], "redlatch-trust", text, strlen(text), 1000000 * MS);
+}
+
+static const char *canary(void)
+{
+    return find_key(&net.servers[0], "redlatch-trust", strlen("redlatch-trust"), false)->token;
+}
+
+static void an_eviction_is_a_loss(void **state)
+{
+    (void)state;
+    for (int reconnects = 0; reconnects < 2; reconnects++) {
+        begin_evicting();
+        rl_lock *held = hold("a", TTL);
+        evict("a");
+        if (reconnects)
+            cut(0);
+        struct rli_op *op = start_acquire("a", TTL, 0);
+        pass(SOON * MS);
+        assert_int_equal(op->results[0].hint, RL_HINT_EVICTION);
+        assert_int_equal(take(op, NULL), RL_BUSY);
+        assert_memory_equal(canary(), "v1:e71c00000001", 15);
+        expect_after_grace("a", GRACE - SOON);
+        assert_int_equal(node_of(0)->counts->losses, 1);
+        drop(held);
+        end();
+    }
+}
+
+static void an_evicted_lock_is_put_back(void **state)
+{
+    (void)state;
+    begin_evicting();
+    rl_lock *lock = hold("a", TTL);
+    evict("a");
+    struct rli_op *op = start_extend(lock, TTL);
+    settle();
+    assert_int_equal(take(op, NULL), RL_OK);
+    assert_int_not_equal(holder(&net.servers[0], "a"), 0);
+    assert_int_equal(let_go(lock), RL_OK);
+    end();
+}
+
+static void a_proof_does_not_cover_evictions(void **state)
+{
+    (void)state;
+    begin_evicting();
+    assert_false(proves(fake.now, 0));
+    end();
+}
+
+/* The count is read with the policy, so it does not matter which of the two policies the server has by then. */
+static void a_change_of_policy_shows_within_250_ms(void **state)
+{
+    (void)state;
+    for (int changes_back = 0; changes_back < 2; changes_back++) {
+        begin_known(1);
+        net.servers[0].evicts = !changes_back;
+        net.servers[0].evicted = 1;
+        pass(250 * MS);
+        assert_int_equal(try_now("a"), RL_BUSY);
+        end();
+    }
+}
+
+static void a_count_that_is_reset_or_wraps_is_a_change(void **state)
+{
+    static const int64_t counts[] = {99999999, 100000000, 100000003, 0};
+    (void)state;
+    begin_evicting();
+    for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
+        net.servers[0].evicted = counts[i];
+        assert_int_equal(try_now("a"), RL_BUSY);
+        expect_after_grace("a", GRACE - SOON);
+        pass(TTL * MS);
+    }
+    end();
+}
+
+/* Another client has seen the eviction first, and an operator has vouched since. */
+static void a_canary_with_a_newer_count_is_kept(void **state)
+{
+    static const char newer[] = "v1:e71c00000002abcd:run-0:0";
+    (void)state;
+    for (int evicts = 0; evicts < 2; evicts++) {
+        begin_trusting(1, RL_TRUST_AUTO);
+        net.servers[0].evicts = evicts;
+        meet_servers();
+        net.servers[0].evicted = 2;
+        put_canary(newer);
+        assert_int_equal(try_now("a"), RL_OK);
+        assert_string_equal(canary(), newer);
+        end();
+    }
+}
+
+/* A client of version 1 has vouched, without a stamp. */
+static void a_canary_with_an_older_count_is_replaced(void **state)
+{
+    (void)state;
+    begin_evicting();
+    net.servers[0].evicted = 2;
+    put_canary("v1:0123456789abcdef:run-0:0");
+    assert_int_equal(try_now("a"), RL_BUSY);
+    assert_memory_equal(canary(), "v1:e71c00000002", 15);
+    end();
+}
+
+static void a_server_must_show_the_policy_or_the_count(void **state)
+{
+    (void)state;
+    for (int evicts = 0; evicts < 2; evicts++)
+        for (int connected = 0; connected < 2; connected++) {
+            begin_trusting(1, RL_TRUST_AUTO);
+            net.servers[0].evicts = evicts;
+            connected ? meet_servers() : vouch_for_all();
+            net.servers[0].evicted = -1;
+            pass(300 * MS);
+            struct rli_op *op = start_acquire("a", TTL, 0);
+            pass(SOON * MS);
+            assert_true(!evicts || strstr(op->results[0].text, "evicted_keys"));
+            assert_int_equal(take(op, NULL), evicts ? RL_E_AUTH : RL_OK);
+            end();
+        }
+}
+
+static void a_count_that_fails_is_asked_for_again(void **state)
+{
+    (void)state;
+    begin_known(1);
+    pass(300 * MS);
+    net.servers[0].says_of_count = "-BUSY Redis is busy running a script\r\n";
+    net.servers[0].evicted = 1;
+    assert_int_equal(try_now("a"), RL_BUSY);
+    net.servers[0].says_of_count = NULL;
+    assert_int_equal(try_now("a"), RL_BUSY);
+    assert_memory_equal(canary(), "v1:e71c00000001", 15);
+    end();
+}
+
+static void a_vouch_succeeds_only_if_no_grace_period_follows(void **state)
+{
+    (void)state;
+    for (int full = 0; full < 2; full++)
+        for (int evicts = full; evicts < 2; evicts++) {
+            begin_trusting(1, RL_TRUST_AUTO);
+            net.servers[0].evicts = evicts;
+            meet_servers();
+            net.servers[0].evicted = 1;
+            net.servers[0].is_full = full;
+            struct rli_op *op = start(rli_op_new_vouch(&net.client->engine));
+            settle();
+            assert_int_equal(take(op, NULL), full ? RL_E_NO_QUORUM : RL_OK);
+            pass(300 * MS);
+            assert_int_equal(try_now("a"), full ? RL_BUSY : RL_OK);
+            end();
+        }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(new_servers_are_trusted_at_once),
-        cmocka_unit_test(strict_waits_for_new_servers),
-        cmocka_unit_test(two_of_three_may_not_be_new),
-        cmocka_unit_test(two_clients_find_them_new),
         cmocka_unit_test(a_short_lived_client_tells_of_a_loss),
         cmocka_unit_test(a_flushed_server_grants_nothing),
         cmocka_unit_test(only_another_canary_counts_as_a_loss),
         cmocka_unit_test(it_is_flushed_behind_the_set),
         cmocka_unit_test(a_restarted_server_grants_nothing),
         cmocka_unit_test(the_grace_is_for_the_longest),
-        cmocka_unit_test(the_grace_is_for_the_delay_too),
         cmocka_unit_test(one_of_three_forgets),
         cmocka_unit_test(one_forgets_and_one_is_held),
         cmocka_unit_test(a_split_vote_waits_no_longer),
@@ -816,9 +965,6 @@ int main(void)
         cmocka_unit_test(somebody_vouches),
         cmocka_unit_test(somebody_else_vouches),
         cmocka_unit_test(the_canary_is_denied),
-        cmocka_unit_test(the_canary_is_allowed_later),
-        cmocka_unit_test(a_holder_is_allowed_it_later),
-        cmocka_unit_test(a_denied_canary_is_seldom_asked_for),
         cmocka_unit_test(a_replica_with_its_old_id_is_no_master),
         cmocka_unit_test(a_stray_reply_to_info_hides_no_rollback),
         cmocka_unit_test(a_vanished_run_id_is_a_change),
@@ -826,9 +972,25 @@ int main(void)
         cmocka_unit_test(answers_that_wrote_nothing_prove_nothing),
         cmocka_unit_test(a_slow_grant_is_asked_about),
         cmocka_unit_test(a_write_after_a_silence_proves_nothing),
-        cmocka_unit_test(a_server_that_keeps_writing_is_not_asked),
         cmocka_unit_test(a_server_that_was_met_as_a_replica_is_asked_at_once),
         cmocka_unit_test(a_gift_after_a_silence_is_asked_about),
+        cmocka_unit_test(new_servers_have_a_grace_period),
+        cmocka_unit_test(the_grace_period_is_30_s_by_default),
+        cmocka_unit_test(a_server_that_keeps_writing_is_asked_four_times_a_second),
+        cmocka_unit_test(a_writable_replica_has_no_vote),
+        cmocka_unit_test(the_canary_is_allowed_later),
+        cmocka_unit_test(a_holder_is_allowed_it_later),
+        cmocka_unit_test(a_denied_canary_is_seldom_asked_for),
+        cmocka_unit_test(an_eviction_is_a_loss),
+        cmocka_unit_test(an_evicted_lock_is_put_back),
+        cmocka_unit_test(a_proof_does_not_cover_evictions),
+        cmocka_unit_test(a_change_of_policy_shows_within_250_ms),
+        cmocka_unit_test(a_count_that_is_reset_or_wraps_is_a_change),
+        cmocka_unit_test(a_canary_with_a_newer_count_is_kept),
+        cmocka_unit_test(a_canary_with_an_older_count_is_replaced),
+        cmocka_unit_test(a_server_must_show_the_policy_or_the_count),
+        cmocka_unit_test(a_count_that_fails_is_asked_for_again),
+        cmocka_unit_test(a_vouch_succeeds_only_if_no_grace_period_follows),
     };
     return cmocka_run_group_tests_name("grace", tests, NULL, NULL);
 }

@@ -445,19 +445,6 @@ static void given_up_ten_seconds_past_the_deadline(void **state)
     end();
 }
 
-/* Otherwise a replaced primary would stand in for a shard whose canary nobody has read, and all would be marked new (R3). */
-static void a_draining_server_does_not_count_as_lacking_a_canary(void **state)
-{
-    (void)state;
-    begin_ready();
-    ask(RLI_RELEASE, "a", 250 * MS);
-    alone.node.trust.bare = true;
-    rli_node_retire(&alone.node, fake.now);
-    expect_state(RLI_NODE_DRAINING);
-    assert_false(alone.node.trust.bare);
-    end();
-}
-
 /* The end of the stream is waited for as long as the clean-up budget. */
 static void draining_takes_at_most_the_clean_up_budget(void **state)
 {
@@ -841,7 +828,6 @@ int main(void)
         cmocka_unit_test(the_id_is_learned_anew),
         cmocka_unit_test(one_refusal_makes_it_blind),
         cmocka_unit_test(given_up_ten_seconds_past_the_deadline),
-        cmocka_unit_test(a_draining_server_does_not_count_as_lacking_a_canary),
         cmocka_unit_test(draining_takes_at_most_the_clean_up_budget),
         cmocka_unit_test(what_was_written_is_still_sent),
         cmocka_unit_test(draining_ends_with_the_last_answer),

@@ -94,6 +94,31 @@ static void a_canary_is_compared_whole(void **state)
     assert_false(rli_canary_is(&none, "", 0));
 }
 
+static void a_stamp_holds_the_last_digits_of_the_count(void **state)
+{
+    static const struct {
+        int64_t evicted;
+        const char *begins;
+    } cases[] = {{-1, "v1:0123456789abcdef:"},
+                 {0, "v1:0123456789abcdef:"},
+                 {42, "v1:e71c00000042cdef:"},
+                 {100000000, "v1:0123456789abcdef:"},
+                 {1234567890123, "v1:e71c67890123cdef:"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct rli_canary canary = written(RUN, "0");
+
+        rli_canary_stamp(&canary, cases[i].evicted);
+        assert_memory_equal(canary.text, cases[i].begins, strlen(cases[i].begins));
+        assert_false(rli_canary_is_stale(&canary, cases[i].evicted));
+        assert_false(rli_canary_is_stale(&canary, -1));
+        assert_true(rli_canary_is_stale(&canary, cases[i].evicted + 2));
+    }
+    struct rli_canary by_chance = canary_of("v1:e71c0000a042cdef:" RUN ":0");
+
+    assert_int_equal(rli_canary_evicted(&by_chance), 0);
+}
+
 /* Decision D8: as long as the longest key that it may have forgotten could live, by whichever clock is slow. */
 static void the_grace_lasts_as_long_as_what_was_forgotten(void **state)
 {
@@ -123,6 +148,7 @@ int main(void)
         cmocka_unit_test(other_texts_are_none),
         cmocka_unit_test(a_canary_is_compared_whole),
         cmocka_unit_test(the_grace_lasts_as_long_as_what_was_forgotten),
+        cmocka_unit_test(a_stamp_holds_the_last_digits_of_the_count),
     };
     return cmocka_run_group_tests_name("trust", tests, NULL, NULL);
 }

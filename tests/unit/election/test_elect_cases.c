@@ -121,6 +121,7 @@ static void leases_of_all_lengths_and_a_restart(void **state)
         client_options.trust = RL_TRUST_AUTO;
         client_options.max_ttl_ms = 30000;
         begin_with(count, &client_options);
+        vouch_for_all();
         rl_election_options options = options_of(30000);
         rl_election *e = election_with(&options);
         int64_t term = lead(e);

@@ -560,7 +560,7 @@ static void ttls_have_a_range(void **state)
         rl_request r = good();
         r.ttl_ms = ttls[i].ttl_ms;
         assert_int_equal(check(&r), ttls[i].rc);
-        assert_int_equal(rli_ttl_fault(ttls[i].ttl_ms, 0, &t) ? RL_E_INVALID : RL_OK, ttls[i].rc);
+        assert_int_equal(rli_ttl_fault(ttls[i].ttl_ms, 0, false, &t) ? RL_E_INVALID : RL_OK, ttls[i].rc);
     }
 }
 
@@ -578,16 +578,48 @@ static void a_ttl_outlasts_drift_and_min_validity(void **state)
                 int64_t left = ttl * (1000000 - drifts[d]) - 2000000; /* ns */
                 t.drift_ppm = drifts[d];
                 t.min_validity = minima[m] * MS;
-                assert_int_equal(rli_ttl_fault(ttl, 0, &t) ? RL_E_INVALID : RL_OK, left > minima[m] * MS ? RL_OK : RL_E_INVALID);
+                assert_int_equal(rli_ttl_fault(ttl, 0, false, &t) ? RL_E_INVALID : RL_OK,
+                                 left > minima[m] * MS ? RL_OK : RL_E_INVALID);
             }
     t.drift_ppm = 500000;
     t.min_validity = RL_MAX_TTL_MS * MS;
-    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID);
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, false, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID);
     t.min_validity = RL_MAX_TTL_MS / 2 * MS - 2 * MS - 1;
-    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, &t) ? RL_E_INVALID : RL_OK, RL_OK);
-    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, MS, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID); /* the lock-delay counts */
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, false, &t) ? RL_E_INVALID : RL_OK, RL_OK);
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, MS, false, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID); /* the lock-delay counts */
     t.min_validity++;
-    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID);
+    assert_int_equal(rli_ttl_fault(RL_MAX_TTL_MS, 0, false, &t) ? RL_E_INVALID : RL_OK, RL_E_INVALID);
+}
+
+static void max_ttl_defaults_to_30_s_unless_nothing_relies_on_it(void **state)
+{
+    static const struct {
+        uint32_t trust, request_trust;
+        int64_t max_ttl_ms, longest_ms;
+    } cases[] = {{RL_TRUST_DEFAULT, 0, 0, 30000},
+                 {RL_TRUST_STRICT, 0, 0, 30000},
+                 {RL_TRUST_DEFAULT, 0, 60000, 60000},
+                 {RL_TRUST_ALL, 0, 0, RL_MAX_TTL_MS},
+                 {RL_TRUST_ALL, 0, 5000, 5000},
+                 {RL_TRUST_DEFAULT, RL_TRUST_ALL, 0, RL_MAX_TTL_MS},
+                 {RL_TRUST_DEFAULT, RL_TRUST_ALL, 5000, 5000}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        for (int64_t beyond = 0; beyond < 2; beyond++) {
+            rl_options o;
+            rl_request r = good();
+            struct rli_terms t;
+
+            rl_options_init(&o);
+            o.trust = cases[i].trust;
+            o.max_ttl_ms = cases[i].max_ttl_ms;
+            assert_int_equal(rli_terms_make(&o, 1, &t), RL_OK);
+            r.trust = cases[i].request_trust;
+            r.ttl_ms = cases[i].longest_ms - 100;
+            r.lock_delay_ms = 100 + beyond;
+            assert_int_equal(rli_request_fault(&r, &t, true) != RL_FAULT_NONE, beyond);
+            assert_int_equal(rli_ttl_fault(r.ttl_ms, r.lock_delay_ms * MS, r.trust, &t) != RL_FAULT_NONE, beyond);
+        }
 }
 
 /* What an election asks for becomes the rules of its terms; or it does not fit into the lease (S10.5). */
@@ -660,6 +692,7 @@ int main(void)
         cmocka_unit_test(ttls_have_a_range),
         cmocka_unit_test(a_ttl_outlasts_drift_and_min_validity),
         cmocka_unit_test(elections_have_times_that_fit),
+        cmocka_unit_test(max_ttl_defaults_to_30_s_unless_nothing_relies_on_it),
     };
     return cmocka_run_group_tests_name("options", tests, NULL, NULL);
 }
