@@ -11,6 +11,7 @@ With --control the URLs say ?trust=all, and every pair must show an overlap.
 
 import concurrent.futures
 import contextlib
+import functools
 import itertools
 import os
 import random
@@ -116,7 +117,8 @@ class Storm:
         return [self.editions[edition], self.log, kind, mode, self.urls, argument]
 
     def job(self, kind, name, ms, *flags):
-        return [self.tool, "run", "--urls", self.urls, *flags, name, "--", self.editions["full"], self.log, kind, "work", str(ms), name]
+        work = [self.editions["full"], self.log, kind, "work", str(ms), name]
+        return [self.tool, "run", "--urls", self.urls, *flags, name, "--", *work]
 
     def spawn(self, command):
         process = subprocess.Popen(command, stderr=subprocess.DEVNULL)
@@ -165,8 +167,13 @@ class Storm:
         """The locks are the keys that have been idle for longest. A trickle takes little else, and a flood takes everything."""
         server("CONFIG", "SET", "maxmemory", int(server.info("used_memory")) + 1000000)
         batches = itertools.count()
+
+        def fill(name):
+            server("EVAL", FILL, 1, "rl:" + name, next(batches), keys_at_once)
+            return not server.has(name)
+
         for name in filter(server.has, names):
-            await_true(lambda n=name: (server("EVAL", FILL, 1, "rl:" + n, next(batches), keys_at_once), not server.has(n))[1], "an eviction")
+            await_true(functools.partial(fill, name), "an eviction")
         server("CONFIG", "SET", "maxmemory", 0)
 
     def strike(self, server, names):
@@ -197,8 +204,8 @@ class Storm:
             assert server("SAVE") == "OK"
 
         kept = [f"kept-by-{edition}" for edition in self.editions]
-        for edition, name in zip(self.editions, kept):
-            subprocess.run(self.contender(edition, "keeping-" + edition, "keep", name), check=True)
+        for edition in self.editions:
+            subprocess.run(self.contender(edition, "keeping-" + edition, "keep", f"kept-by-{edition}"), check=True)
         self.spawn(self.job("renewing-tool", "renewed", 1000 * PATIENCE_S))
         await_true(lambda: any(claim[0] == "renewed" for claim in self.claims()), "the tool's job")
         time.sleep(2)  # Redis counts idle time in whole seconds.
@@ -206,7 +213,7 @@ class Storm:
             self.strike(server, kept)
         self.contend_for("a", "renewed", *kept)
         self.await_grants("grants after the fault")
-        await_true(lambda: {name for name, _, _, kind in self.claims() if "keeping" not in kind} >= set(kept), "the kept locks' turn")
+        await_true(lambda: {name for name, _, _, kind in self.claims() if "keeping" not in kind} >= set(kept), "the kept locks")
         return self.overlaps()
 
 
@@ -219,7 +226,7 @@ def main():
     if not shutil.which(SERVER) or not shutil.which("redis-cli"):
         print("SKIP: redis-server or redis-cli is not installed")
         return 77
-    programs = dict(zip(["full", "lite", "tool"], map(os.path.abspath, sys.argv[1:4])))
+    programs = {name: os.path.abspath(sys.argv[i]) for i, name in enumerate(["full", "lite", "tool"], 1)}
     control = "--control" in sys.argv
     deployments = next((flag[len("--on=") :] for flag in sys.argv if flag.startswith("--on=")), "1,3").split(",")
     # Sentinels and cluster nodes announce their addresses, so there an empty spare is the same as an empty restart.
@@ -230,14 +237,15 @@ def main():
             with contextlib.ExitStack() as cleanup:
                 storm = Storm(programs, *pair, control, cleanup)
                 overlaps = storm.run()
-                return bool(overlaps) == control, f"{len(storm.claims())} claims, {len(overlaps)} overlaps {sorted(set(overlaps))[:3]}"
+                passed = bool(overlaps) == control
+                words = f"{len(storm.claims())} claims, {len(overlaps)} overlaps {sorted(set(overlaps))[:3]}"
         except TimeoutError as error:
-            return False, f"waited in vain for {error}"
+            passed, words = False, f"waited in vain for {error}"
+        return passed, f"{'ok' if passed else 'FAIL'}: on {pair[0]}, {pair[1]}: {words}"
 
     with concurrent.futures.ThreadPoolExecutor(len(pairs)) as pool:
         results = list(pool.map(run, pairs))
-    for (deployment, fault), (passed, words) in zip(pairs, results):
-        print(f"{'ok' if passed else 'FAIL'}: on {deployment}, {fault}: {words}")
+    print(*(line for _, line in results), sep="\n")
     return 0 if all(passed for passed, _ in results) else 1
 
 
