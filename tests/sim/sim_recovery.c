@@ -22,11 +22,26 @@ enum { TTL_MS = 2000, NODE_TIMEOUT_MS = 250, BACKOFF_MS = 2000, HANDSHAKE_MS = 4
 enum { WINDOW_MS = 2000, SAMPLE_MS = 50, HOT_NAMES = 3, PERMITS = 4, MOST_CALLS = 8192 };
 enum { MODES = PERMIT + PERMITS };                                  /* Each permit counts as a mode. */
 enum kind { WRITE, READ, SEMAPHORE, TWO_NAMES, HOT, RIVAL, KINDS }; /* A rival tries a lock that a user keeps renewing. */
-enum fault { PAUSE, STALL, MUTE, CLOSE, RESTART, LOADING, WIPE, NO_SCRIPTS, CLIENT_PAUSE, FAILOVER, MOVE, LATENCY, FAULTS };
+enum fault {
+    PAUSE,
+    STALL,
+    MUTE,
+    CLOSE,
+    RESTART,
+    LOADING,
+    WIPE,
+    NO_SCRIPTS,
+    CLIENT_PAUSE,
+    FAILOVER,
+    MOVE,
+    EVICTION,
+    LATENCY,
+    FAULTS
+};
 
 static const char *const kind_names[] = {"write", "read", "permit", "two-name", "hot", "rival"};
-static const char *const fault_names[] = {"pause",      "stall",        "mute",     "close", "restart", "loading", "wipe",
-                                          "no-scripts", "client-pause", "failover", "move",  "latency", ""};
+static const char *const fault_names[] = {"pause",      "stall",        "mute",     "close", "restart",  "loading", "wipe",
+                                          "no-scripts", "client-pause", "failover", "move",  "eviction", "latency", ""};
 
 struct name {
     char text[16];
@@ -130,8 +145,8 @@ static void check_term(int64_t term)
 static bool faults_void_safety(void)
 {
     if (nature.trust == RL_TRUST_ALL)
-        return has(WIPE) || has(FAILOVER) || (!nature.topologies && (has(RESTART) || has(LOADING)));
-    return has(WIPE) && has(MOVE);
+        return has(WIPE) || has(EVICTION) || has(FAILOVER) || (!nature.topologies && (has(RESTART) || has(LOADING)));
+    return (has(WIPE) || has(EVICTION)) && has(MOVE);
 }
 
 /* ---- The load -------------------------------------------------------------------------------- */
@@ -350,6 +365,9 @@ static void inject(enum fault fault, int server, int64_t length)
     case MOVE:
         topology_move_slots(server);
         break;
+    case EVICTION:
+        server_fill(server, length, one_in(2) ? 2 : 200);
+        break;
     default: /* The rise at its end is the fault. The first measurement has shown what the longer path can carry. */
         set_round_trip(nature.delay_most + between(0, 20 * MS));
         world_at(world_now + length, restore_round_trip, NULL);
@@ -515,6 +533,7 @@ void recovery_draw(void)
     load = (struct load){.running = true, .faults = {draw_fault(), FAULTS}};
     if (one_in(2))
         load.faults[1] = draw_fault();
+    nature.evicting = has(EVICTION) || one_in(4);
     draw_rates();
     load.wait_ms = waits[between(0, 3)];
     load.kind = (enum kind)between(WRITE, TWO_NAMES);

@@ -370,6 +370,7 @@ void workload_draw(uint64_t seed)
     load.wait_ms = waits[between(0, 3)];
     nature =
         (struct nature){.script = WORKLOAD, .clients = MAX_CLIENTS, .trust = RL_TRUST_AUTO, .long_leases = true, .may_kill = true};
+    nature.longest_lease = TTL_MS;
     nature.fence = (int)between(RL_FENCE_NONE, RL_FENCE_QUORUM);
     nature.servers = faults[load.faults[0]].needs_three || faults[load.faults[1]].needs_three || one_in(3) ? 3 : 1;
     nature.quorum = nature.servers / 2 + 1;
