@@ -7,6 +7,9 @@
  * client knows of a canary: nothing (it has to shake hands), the right one, or one that has changed since. Behind each request that takes the lock
  * the canary is read; a grant counts if that is the one that the client knew.
  *
+ * A new node is one that has lost its keys. With -DEVICT a node may also evict the lock, the canary or another key between any two commands.
+ * It counts that, which makes the canary `stale`. The count is read between the grant and the canary (R13).
+ *
  * With N = 1 whoever waits has a place: a release gives it the lock itself (`yours` carries the canary that was read behind that) or reserves
  * it. A reservation is no lock: to a holder it is absent, and replaced when the lock is put back.
  *
@@ -18,7 +21,13 @@
  * -DAT_CONNECT    only when a connection is made
  * -DNO_RUN        a snapshot brings its canary back, and the run is not compared
  * -DSHORT         the grace period is a tick too short
- * -DTAKE_ANY      whoever was woken takes the lock from a holder who has put it back */
+ * -DTAKE_ANY      whoever was woken takes the lock from a holder who has put it back
+ * -DEMPTY_IS_NEW  a node without a canary gets no grace period
+ * With -DEVICT:
+ * -DNO_COUNT      the count is compared only when a connection is made
+ * -DCOUNT_FIRST   it is read before the lock is taken
+ * -DYOURS_COUNTS  `yours` counts without a reading of the count behind it
+ * -DRESTAMP       a stale canary gets the new count, but no grace period */
 #ifndef N
 #define N 1
 #endif
@@ -27,7 +36,7 @@
 
 #define NOBODY 0 /* 1 + client; 3 + client: reserved for it */
 byte owner[N], left[N];
-bool canary[N];
+bool canary[N], stale[N];
 byte grace[N];
 byte old_owner[N], old_left[N]; /* the snapshot */
 
@@ -43,6 +52,8 @@ byte old_owner[N], old_left[N]; /* the snapshot */
 #define READ_GOOD 9 /* GET_FIRST: the canary was read, the lock is still to be taken */
 #define READ_BAD 10
 #define PLACED 11   /* it waits there */
+#define COUNTED 12  /* -DEVICT: the count has been compared, and the canary is still to be read */
+#define SET_COUNTED 13 /* COUNT_FIRST: the count has been compared, and the lock is still to be taken */
 #define AT(c, z) ((c) * N + (z))
 byte way[2 * N], age[2 * N];
 byte e[2 * N]; /* our lease there, by our clock */
@@ -86,7 +97,7 @@ inline settle(c) {
 #define CHECK settle(0); settle(1); c = 0; z = 0; assert(does[0] != HOLDS || does[1] != HOLDS)
 
 inline forget(z) {
-    owner[z] = NOBODY; left[z] = 0; canary[z] = false; grace[z] = 0;
+    owner[z] = NOBODY; left[z] = 0; canary[z] = false; stale[z] = false; grace[z] = 0;
     for (c : 0 .. 1) {
         if
         :: knows[AT(c, z)] == 1 -> knows[AT(c, z)] = CHANGED
@@ -97,6 +108,17 @@ inline forget(z) {
         :: else
         fi
     }
+}
+
+/* The queue is a key of its own, so a waiter keeps its place. */
+inline evict(z) {
+    stale[z] = true;
+    if
+    :: owner[z] = NOBODY; left[z] = 0
+    :: canary[z] = false;
+       for (c : 0 .. 1) { knows[AT(c, z)] = (knows[AT(c, z)] == 1 -> CHANGED : knows[AT(c, z)]) }
+    :: skip
+    fi
 }
 
 inline disconnect(z) {
@@ -118,6 +140,11 @@ inline take(c, z, granted, refused) {
     fi
 }
 
+#if defined(EVICT) && !defined(YOURS_COUNTS)
+#define YOURS GRANTED
+#else
+#define YOURS PROVED
+#endif
 /* The holder has ended, or gives the lock back: to whoever waits there. */
 inline release(c, z) {
     owner[z] = NOBODY; left[z] = 0;
@@ -125,7 +152,7 @@ inline release(c, z) {
     :: way[AT(1 - c, z)] == PLACED ->
         if
         :: owner[z] = 2 - c; left[z] = LEASE;
-           way[AT(1 - c, z)] = (knows[AT(1 - c, z)] == 1 -> PROVED : DOUBTED)
+           way[AT(1 - c, z)] = (knows[AT(1 - c, z)] == 1 -> YOURS : DOUBTED)
         :: owner[z] = 4 - c; left[z] = LEASE; way[AT(1 - c, z)] = NONE; age[AT(1 - c, z)] = 0
         fi
     :: else
@@ -178,13 +205,17 @@ inline tick() {
 
 #ifdef SHORT
 #define GRACE (LEASE - 1)
+#elif defined(EMPTY_IS_NEW)
+#define GRACE 0
+#elif defined(RESTAMP)
+#define GRACE (canary[z] -> grace[z] : LEASE)
 #else
 #define GRACE LEASE
 #endif
 inline shake_hands(c, z) {
     if
-    :: !canary[z] ->
-        canary[z] = true; grace[z] = GRACE;
+    :: !canary[z] || stale[z] ->
+        grace[z] = GRACE; canary[z] = true; stale[z] = false;
         knows[AT(1 - c, z)] = (knows[AT(1 - c, z)] == 1 -> CHANGED : knows[AT(1 - c, z)])
     :: else
     fi;
@@ -203,6 +234,21 @@ inline shake_hands(c, z) {
 #endif
 #endif
 
+#ifdef NO_COUNT
+#define COUNT_FITS(z) true
+#else
+#define COUNT_FITS(z) (!stale[z])
+#endif
+#ifdef EVICT
+#define CHECK_REACHES(C, Z) \
+    :: atomic { way[AT(C, Z)] == GRANTED -> way[AT(C, Z)] = (COUNT_FITS(Z) -> COUNTED : DOUBTED) } \
+    :: atomic { way[AT(C, Z)] == COUNTED -> way[AT(C, Z)] = (knows[AT(C, Z)] == 1 -> PROVED : DOUBTED) } \
+    :: atomic { way[AT(C, Z)] == PLACED && owner[Z] == NOBODY -> release((1 - C), Z) } /* a third client passes it on */
+#else
+#define CHECK_REACHES(C, Z) \
+    :: atomic { way[AT(C, Z)] == GRANTED -> way[AT(C, Z)] = (knows[AT(C, Z)] == 1 -> PROVED : DOUBTED) }
+#endif
+
 #define CLIENT(C, Z) \
     :: atomic { LIVES(C) && knows[AT(C, Z)] == 0 && way[AT(C, Z)] == NONE -> shake_hands(C, Z) } \
     :: atomic { does[C] == TRIES && way[AT(C, Z)] == NONE && e[AT(C, Z)] == 0 && owner[Z] != 1 + C && TRUSTED(C, Z) -> way[AT(C, Z)] = SET } \
@@ -210,7 +256,7 @@ inline shake_hands(c, z) {
     :: atomic { does[C] == HOLDS && way[AT(C, Z)] == NONE && knows[AT(C, Z)] == 1 && grace[Z] > 0 && owner[Z] != 1 + C && e[AT(C, Z)] > 0 -> \
         way[AT(C, Z)] = SET; puts_back[AT(C, Z)] = true } \
     SET_REACHES(C, Z) \
-    :: atomic { way[AT(C, Z)] == GRANTED -> way[AT(C, Z)] = (knows[AT(C, Z)] == 1 -> PROVED : DOUBTED) } \
+    CHECK_REACHES(C, Z) \
     :: atomic { way[AT(C, Z)] == EXTEND -> \
         if \
         :: owner[Z] == 1 + C -> left[Z] = LEASE; way[AT(C, Z)] = EXTENDED \
@@ -228,6 +274,10 @@ inline shake_hands(c, z) {
     :: atomic { way[AT(C, Z)] == SET -> way[AT(C, Z)] = (knows[AT(C, Z)] == 1 -> READ_GOOD : READ_BAD) } \
     :: atomic { way[AT(C, Z)] == READ_GOOD -> take(C, Z, PROVED, NONE) } \
     :: atomic { way[AT(C, Z)] == READ_BAD -> take(C, Z, DOUBTED, NONE) }
+#elif defined(COUNT_FIRST)
+#define SET_REACHES(C, Z) \
+    :: atomic { way[AT(C, Z)] == SET -> way[AT(C, Z)] = (COUNT_FITS(Z) -> SET_COUNTED : DOUBTED) } \
+    :: atomic { way[AT(C, Z)] == SET_COUNTED -> take(C, Z, COUNTED, NONE) }
 #else
 #define SET_REACHES(C, Z) \
     :: atomic { way[AT(C, Z)] == SET -> take(C, Z, PROOF, (N == 1 && does[C] == TRIES -> PLACED : NONE)) }
@@ -262,6 +312,9 @@ active proctype Run() {
     CLIENT(0, 0)
     CLIENT(1, 0)
     NODE(0)
+#ifdef EVICT
+    :: atomic { evict(0); CHECK }
+#endif
 #if N > 1
     CLIENT(0, 1)
     CLIENT(1, 1)

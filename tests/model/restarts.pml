@@ -1,31 +1,33 @@
 /* SPDX-License-Identifier: MIT */
-/* restarts.pml - trust auto on a server that loses its data, with clients that have never seen it (R1 to R3, R8).
+/* restarts.pml - trust auto on a server that loses its data, with clients that have never seen it (R1, R3, R8, R12, R13).
  *
- * One server and three clients, each of which holds the lock at most once. A client without history takes an empty server for new, so
- * two holders are possible. What must hold all the same:
- *   - A holder whose lock was granted to another is never told that an extension or a release succeeded, unless a second data loss has
- *     erased the mark.
- *   - There are two holders only under a mark that an acquisition wrote, and only until a client that knows of the loss has seen it.
- * Other clients and data losses can come between any two commands of an extension or a release. Late replies are in grace.pml.
+ * One server and three clients, each of which holds the lock at most once. The server may be new, lose all keys, go back to a snapshot,
+ * or evict a key. No two clients hold the lock. Other clients and data losses can come between any two commands of an extension or a
+ * release. Late replies are in grace.pml.
  *
- * -DALL gives every request RL_TRUST_ALL: two holders are possible after any loss, but the first is told.
+ * Two options allow a second holder. The first is then never told that an extension or a release succeeded:
+ * -DALL gives every request RL_TRUST_ALL.
+ * -DOLD makes one client of version 1, which marks an empty server and skips its grace period. A second data loss may erase the mark,
+ *       and with it that promise. Such a client ignores evictions, so there are none.
  *
  * Planted faults, each to be found as a violation:
+ * -DEMPTY_IS_NEW     R3: a client without history skips the grace period of an empty server
+ * -DCOMPLETE_ANY     R3: missing ids are added although the server has restarted
+ * -DADOPT_STALE      R13: a client without history adopts a canary whose count of evictions is stale
+ * -DALL_RECLAIMS     R8, with -DALL: such a lock is reclaimed
+ * -DMIXED            R8: one client's request has RL_TRUST_ALL, against condition U
+ * With -DOLD:
+ * -DBELIEVE_MARK     R12: all clients skip the grace period of a canary with a mark
+ * -DAMEND_ERASES     R12: a mark is removed when missing ids are added
  * -DRECLAIM_MARKED   R1: a missing key is reclaimed under a mark
  * -DKEEP_UNPROVED    R1: a reclaim whose proof finds a mark does not give up the lease
  * -DRELEASE_UNPROVED R1: a release goes by the canary that the client knew before
- * -DRESENT_COUNTS    R1: a repeated release counts a missing key as released
- * -DNO_REVOKE        R2: the mark stays
- * -DREVOKE_ERASES    R2: the mark is removed instead of becoming "0+"
- * -DREAD_MARKS       R3: a read marks the server new
- * -DCOMPLETE_ANY     R3: missing ids are added although the server has restarted
- * -DALL_RECLAIMS     R8, with -DALL: such a lock is reclaimed
- * -DMIXED            R8: one client's request has RL_TRUST_ALL, against condition U */
+ * -DRESENT_COUNTS    R1: a repeated release counts a missing key as released */
 #define LEASE 2
 #define CLIENTS 3
 #define NOBODY CLIENTS
 
-mtype = { ABSENT, PLAIN, NEW, REVOKED,                  /* the canary */
+mtype = { ABSENT, PLAIN, MARKED,                        /* the canary */
           NEVER, CURRENT, STALE,                        /* what a client knows of it */
           READ, REPAIR, ACQUIRE,                        /* why a client looks at it */
           IDLE, HOLDS, EXTENDS, RECLAIMS, PROVES, RELEASED, DONE };
@@ -35,11 +37,10 @@ mtype canary;
 byte age;
 bool lacks_ids;   /* a client without INFO wrote the canary */
 bool rolled_back; /* the canary is from a snapshot of an earlier run */
-bool gap;         /* an acquisition has marked the server new, and no client that knows better has seen that */
+bool evicted;     /* the server has evicted keys since it was written */
 
 mtype does[CLIENTS], knows[CLIENTS];
 byte lease[CLIENTS];
-bool trusts_mark[CLIENTS];
 bool shielded[CLIENTS];  /* as of its last look: a grace period has kept the others out */
 bool overtaken[CLIENTS]; /* the lock was granted to another during its lease */
 
@@ -50,59 +51,56 @@ bool overtaken[CLIENTS]; /* the lock was granted to another during its lease */
 #else
 #define GUARDED(c) true
 #endif
-#define IN_GRACE(c) (canary != ABSENT && !(trusts_mark[c] && canary == NEW) && age < LEASE)
-#define EXPOSED(c) (canary == REVOKED || (canary == NEW && !trusts_mark[c]))
+#ifdef OLD
+#define IS_OLD(c) (c == 0)
+#else
+#define IS_OLD(c) false
+#endif
+#ifdef BELIEVE_MARK
+#define BELIEVES_MARK(c) true
+#else
+#define BELIEVES_MARK(c) IS_OLD(c)
+#endif
+#define IN_GRACE(c) (canary != ABSENT && !(BELIEVES_MARK(c) && canary == MARKED) && age < LEASE)
+#define EXPOSED (canary == MARKED && age < LEASE)
 #define AT_REST(c) (does[c] == IDLE || does[c] == HOLDS || does[c] == DONE)
 
 inline outdate() {
     for (i : 0 .. CLIENTS - 1) {
-        knows[i] = (knows[i] == CURRENT -> STALE : knows[i]);
-        trusts_mark[i] = false
+        knows[i] = (knows[i] == CURRENT -> STALE : knows[i])
     }
     i = 0
 }
 
 inline write(kind) {
     outdate();
-    canary = kind; age = 0; lacks_ids = false; rolled_back = false
+    canary = kind; age = 0; lacks_ids = false; rolled_back = false; evicted = false
 }
 
+#define INVALID (canary == ABSENT || rolled_back || evicted)
 inline look(c, why) {
     if
-    :: canary == ABSENT && knows[c] == NEVER ->
-        if
-        :: why == ACQUIRE -> write(NEW); gap = true
-#ifdef READ_MARKS
-        :: why == READ -> write(NEW)
+    :: canary == ABSENT && IS_OLD(c) && why == ACQUIRE -> write(MARKED); if :: lacks_ids = true :: skip fi
+#ifdef EMPTY_IS_NEW
+    :: canary == ABSENT && knows[c] == NEVER && why == ACQUIRE -> write(PLAIN); age = LEASE
 #endif
-        :: else
-        fi
 #ifdef COMPLETE_ANY
     :: rolled_back && lacks_ids -> rolled_back = false; lacks_ids = false
 #endif
-    :: ((canary == ABSENT && knows[c] != NEVER) || rolled_back) && why != READ -> write(PLAIN)
+#ifdef ADOPT_STALE
+    :: evicted && canary != ABSENT && knows[c] == NEVER -> evicted = false
+#endif
+#ifdef AMEND_ERASES
+    :: !INVALID && lacks_ids && why != READ -> lacks_ids = false; canary = PLAIN
+#endif
+    :: INVALID && why != READ -> write(PLAIN)
     :: else -> lacks_ids = lacks_ids && why == READ
     fi;
-    if
-    :: canary != ABSENT && !rolled_back ->
-        trusts_mark[c] = trusts_mark[c] || (knows[c] == NEVER && canary == NEW);
-        knows[c] = CURRENT;
-        if
-        :: canary == NEW && !trusts_mark[c] && why != READ ->
-            gap = false;
-#if defined(REVOKE_ERASES)
-            canary = PLAIN
-#elif !defined(NO_REVOKE)
-            canary = REVOKED
-#endif
-        :: else
-        fi
-    :: else
-    fi;
+    knows[c] = (INVALID -> knows[c] : CURRENT);
 #ifdef RECLAIM_MARKED
     shielded[c] = IN_GRACE(c)
 #else
-    shielded[c] = IN_GRACE(c) && !EXPOSED(c)
+    shielded[c] = IN_GRACE(c) && !EXPOSED
 #endif
 }
 
@@ -119,7 +117,7 @@ inline acquire(c) {
     :: owner == NOBODY && !(GUARDED(c) && IN_GRACE(c)) ->
         for (i : 0 .. CLIENTS - 1) {
             overtaken[i] = overtaken[i] || lease[i] > 0;
-            assert(lease[i] == 0 || gap || !GUARDED(c) || !GUARDED(i))
+            assert(lease[i] == 0 || (IS_OLD(c) && canary == MARKED) || !GUARDED(c) || !GUARDED(i))
         }
         i = 0;
         owner = c; left = LEASE; lease[c] = LEASE; does[c] = HOLDS
@@ -151,7 +149,7 @@ inline prove(c) {
     look(c, REPAIR);
     if
 #ifndef KEEP_UNPROVED
-    :: !same && EXPOSED(c) -> finish(c)
+    :: !same && EXPOSED -> finish(c)
 #endif
     :: same -> succeed(c)
     :: else -> does[c] = HOLDS
@@ -177,7 +175,7 @@ inline judge_release(c) {
 #ifdef RESENT_COUNTS
     :: assert(!overtaken[c])
 #else
-    :: !EXPOSED(c) -> assert(!overtaken[c])
+    :: !EXPOSED -> assert(!overtaken[c])
 #endif
     :: skip
     fi;
@@ -185,12 +183,22 @@ inline judge_release(c) {
 }
 
 inline lose_keys() {
-    owner = NOBODY; left = 0; gap = false;
+    owner = NOBODY; left = 0; evicted = false;
     outdate();
     for (i : 0 .. CLIENTS - 1) { /* the documented limit: this erases the mark */
         overtaken[i] = overtaken[i] && !GUARDED(i)
     }
     i = 0
+}
+
+inline evict() {
+    evicted = true;
+    outdate();
+    if
+    :: owner = NOBODY; left = 0
+    :: canary = ABSENT; age = 0; lacks_ids = false; rolled_back = false
+    :: skip
+    fi
 }
 
 inline tick() {
@@ -236,6 +244,9 @@ active proctype Run() {
     :: atomic { lose_keys(); canary = ABSENT; age = 0; lacks_ids = false; rolled_back = false }
     :: atomic { canary != ABSENT -> lose_keys(); rolled_back = true;
                 if :: canary = PLAIN; age = LEASE; lacks_ids = true :: skip fi }
+#ifndef OLD
+    :: atomic { evict() }
+#endif
     CLIENT(0)
     CLIENT(1)
     CLIENT(2)

@@ -31,9 +31,11 @@ searches=(
     'holds queue'
     'holds grace -DN=2 -DRESTARTS'
     'holds grace'
+    'holds grace -DEVICT'
     'holds handover'
     'holds restarts'
     'holds restarts -DALL'
+    'holds restarts -DOLD'
     'holds steps'
     'holds sharing'
     'holds sharing -DFENCE'
@@ -85,13 +87,19 @@ searches=(
     'fault grace -DNO_RUN'
     'fault grace -DSHORT'
     'fault grace -DTAKE_ANY'
-    'fault restarts -DRECLAIM_MARKED'
-    'fault restarts -DKEEP_UNPROVED'
-    'fault restarts -DRELEASE_UNPROVED'
-    'fault restarts -DRESENT_COUNTS'
-    'fault restarts -DNO_REVOKE'
-    'fault restarts -DREVOKE_ERASES'
-    'fault restarts -DREAD_MARKS'
+    'fault grace -DEMPTY_IS_NEW'
+    'fault grace -DEVICT -DNO_COUNT'
+    'fault grace -DEVICT -DCOUNT_FIRST'
+    'fault grace -DEVICT -DYOURS_COUNTS'
+    'fault grace -DEVICT -DRESTAMP'
+    'fault restarts -DOLD -DBELIEVE_MARK'
+    'fault restarts -DOLD -DAMEND_ERASES'
+    'fault restarts -DOLD -DRECLAIM_MARKED'
+    'fault restarts -DOLD -DKEEP_UNPROVED'
+    'fault restarts -DOLD -DRELEASE_UNPROVED'
+    'fault restarts -DOLD -DRESENT_COUNTS'
+    'fault restarts -DEMPTY_IS_NEW'
+    'fault restarts -DADOPT_STALE'
     'fault restarts -DCOMPLETE_ANY'
     'fault restarts -DALL -DALL_RECLAIMS'
     'fault restarts -DMIXED'
@@ -170,12 +178,12 @@ done
 wait
 
 failed=0
-printf '%-28s %-10s %-10s %10s\n' model expected verdict states
+printf '%-34s %-10s %-10s %10s\n' model expected verdict states
 for i in "${!searches[@]}"; do
     read -r expected name <<<"${searches[$i]}"
     found=$(verdict "$i")
     states=$(sed -nE 's/^ *([0-9.e+]+) states, stored.*/\1/p' "$work/$i/out" 2>/dev/null || true)
-    printf '%-28s %-10s %-10s %10.0f\n' "$name" "$expected" "$found" "${states:-0}"
+    printf '%-34s %-10s %-10s %10.0f\n' "$name" "$expected" "$found" "${states:-0}"
     if [ "$found" != "$expected" ]; then
         failed=$((failed + 1))
         tail -n 20 "$work/$i/spin.out" "$work/$i/out" || true
