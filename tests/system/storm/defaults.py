@@ -153,8 +153,8 @@ class Storm:
 
     def overlaps(self):
         found = []
-        for _, claims in itertools.groupby(sorted(self.claims()), lambda claim: claim[0]):
-            longest = next(claims)
+        for _, of_one_name in itertools.groupby(sorted(self.claims()), lambda claim: claim[0]):
+            longest, *claims = of_one_name
             for claim in claims:
                 if claim[1] < longest[2]:
                     found.append(f"{claim[3]} beside {longest[3]}")

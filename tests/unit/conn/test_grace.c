@@ -81,6 +81,42 @@ static void the_grace_period_is_30_s_by_default(void **state)
     end();
 }
 
+static int trust_of(const char *urls, uint32_t trust, rli_span *ret_longest)
+{
+    struct rli_client *client = fake_calloc(sizeof *client);
+    rl_options options = test_options();
+    size_t at;
+
+    options.trust = trust;
+    int rc = rli_client_init(client, urls, &options, &at);
+
+    *ret_longest = client->env.terms.longest;
+    if (rc) {
+        rli_free(client);
+        return rc;
+    }
+    rc = (int)client->env.trust;
+    client->env.closed = true;
+    rli_engine_free(&client->engine);
+    rli_client_free(client);
+    return rc;
+}
+
+static void urls_may_trust_all_but_keep_the_limit(void **state)
+{
+    rli_span longest;
+    (void)state;
+    fake_begin();
+    assert_int_equal(trust_of("redis://a?trust=all,redis://b?trust=all", RL_TRUST_DEFAULT, &longest), RLI_TRUST_ALL);
+    assert_int_equal(longest, 30000 * MS);
+    assert_int_equal(trust_of("redis://a?trust=all", RL_TRUST_ALL, &longest), RLI_TRUST_ALL);
+    assert_int_equal(trust_of("redis://a?trust=all", RL_TRUST_AUTO, &longest), RL_E_INVALID);
+    assert_int_equal(trust_of("redis://a?trust=all,redis://b", RL_TRUST_DEFAULT, &longest), RL_E_INVALID);
+    assert_int_equal(trust_of("redis://a,redis://b?trust=all", RL_TRUST_DEFAULT, &longest), RL_E_INVALID);
+    assert_int_equal(trust_of("redis://a?trust=auto", RL_TRUST_DEFAULT, &longest), RL_E_INVALID);
+    assert_int_equal(fake.live, 0);
+}
+
 /* Or the grace period of that server would begin only when it is needed. */
 static void a_short_lived_client_tells_of_a_loss(void **state)
 {
@@ -991,6 +1027,7 @@ int main(void)
         cmocka_unit_test(a_server_must_show_the_policy_or_the_count),
         cmocka_unit_test(a_count_that_fails_is_asked_for_again),
         cmocka_unit_test(a_vouch_succeeds_only_if_no_grace_period_follows),
+        cmocka_unit_test(urls_may_trust_all_but_keep_the_limit),
     };
     return cmocka_run_group_tests_name("grace", tests, NULL, NULL);
 }
