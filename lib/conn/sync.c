@@ -90,7 +90,7 @@ bool rli_sync_answered(struct rli_node *node, const struct rli_request *sync, co
     if (retries)
         node->conn.sync_by = sync->whole_script ? RLI_SYNC_BY_TIME : RLI_SYNC_BY_SCRIPT;
     retries |= !in_step && sync->whole_script && !sync->resent && !rli_node_is_direct(node);
-    if (retries || sync->fence + 1 == node->conn.syncs_sent) /* No sync under way will serve. */
+    if (retries) /* No sync under way will serve. */
         node->conn.synced_to = 0;
     rli_queue_take(&held, &node->unsynced);
     for (struct rli_request *request; (request = rli_queue_pop(&held));) {

@@ -278,6 +278,13 @@ static void begin_with_lineage(void)
     meet_servers();
 }
 
+/* The regular reading of the policy and the id may be stuck on its way. Then only the rule on pauses in the writes is left. */
+static int try_without_regular_reading(const char *name)
+{
+    node_of(0)->conn.policy_read_at = fake.now;
+    return try_now(name);
+}
+
 /* A replica would say the same to each of these releases. */
 static void answers_that_wrote_nothing_prove_nothing(void **state)
 {
@@ -293,7 +300,7 @@ static void answers_that_wrote_nothing_prove_nothing(void **state)
         assert_int_equal(let_go(locks[i]), RL_LOST);
     }
     net.servers[0].data++;
-    assert_int_equal(try_now("a"), RL_BUSY);
+    assert_int_equal(try_without_regular_reading("a"), RL_BUSY);
     end();
 }
 
@@ -328,7 +335,7 @@ static void a_write_after_a_silence_proves_nothing(void **state)
     pass(600 * MS);
     net.servers[0].data++;
     assert_int_equal(let_go(lock), RL_OK);
-    assert_int_equal(try_now("a"), RL_BUSY);
+    assert_int_equal(try_without_regular_reading("a"), RL_BUSY);
     end();
 }
 
@@ -366,6 +373,13 @@ static void a_writable_replica_has_no_vote(void **state)
         assert_int_equal(take(op, NULL), RL_E_NO_QUORUM);
     }
     assert_int_equal(holder(&net.servers[0], "a"), 0);
+    rl_request request = {.size = sizeof request, .name = "a", .name_len = 1, .ttl_ms = TTL, .trust = RL_TRUST_ALL};
+    rl_lock *lock = rli_client_lock(net.client, &request, NULL);
+    struct rli_op *trusting = start(rli_op_new_acquire(&net.client->engine, lock, &request));
+
+    rli_lock_unref(lock);
+    settle();
+    assert_int_equal(take(trusting, NULL), RL_OK);
     drop(held);
     end();
 }
@@ -411,6 +425,21 @@ static void a_replica_with_its_old_id_is_no_master(void **state)
         drop(lock);
         end();
     }
+}
+
+static void a_replica_at_the_handshake_is_asked_at_once(void **state)
+{
+    (void)state;
+    begin_trusting(1, RL_TRUST_AUTO);
+    net.servers[0].data = 1;
+    net.servers[0].replica = true;
+    vouch_for_all();
+    rli_node_call(node_of(0), fake.now);
+    settle();
+    net.servers[0].replica = false;
+    net.servers[0].data++;
+    assert_int_equal(try_now("a"), RL_BUSY);
+    end();
 }
 
 static const char *const stray_replies[] = {"-LOADING Redis is loading\r\n", "-TRYAGAIN later\r\n", "+WHAT\r\n", ":1\r\n"};
@@ -1028,6 +1057,7 @@ int main(void)
         cmocka_unit_test(a_count_that_fails_is_asked_for_again),
         cmocka_unit_test(a_vouch_succeeds_only_if_no_grace_period_follows),
         cmocka_unit_test(urls_may_trust_all_but_keep_the_limit),
+        cmocka_unit_test(a_replica_at_the_handshake_is_asked_at_once),
     };
     return cmocka_run_group_tests_name("grace", tests, NULL, NULL);
 }
