@@ -7,7 +7,9 @@
 
 enum { RLI_MARKER_MS = 30000, RLI_MARKER_DIGITS = 32 };
 
-#define RLI_OUTDATED_CANARY "%s: %s is missing or from an earlier run, so the server may already have lost locks"
+#define RLI_OUTDATED_CANARY                                                                                                        \
+    "%s: %s is missing or from an earlier run, or predates an eviction, so the server may already have lost locks"
+#define RLI_EARLIER_GRACE "; but an earlier one is still running, and locks wait for its end"
 
 struct rli_saved_canary {
     uint32_t db;
@@ -16,7 +18,7 @@ struct rli_saved_canary {
     struct rli_canary canary;
 };
 
-/* Does the canary name this run of the server, as a client with the tool's `trust` sees it? */
+/* Does the canary name this run of the server and its count of evictions, as a client with the tool's `trust` sees it? */
 bool rli_canary_is_current(const struct rli_maintenance *m, const struct rli_canary *canary, const struct rli_server_info *info);
 /* Returns the Sentinels' epoch that the canary names, or -1. */
 int64_t rli_canary_epoch(const struct rli_canary *canary);
@@ -30,7 +32,9 @@ bool rli_save_canaries(struct rli_server *server, struct rli_server_info *info, 
                        bool pause);
 bool rli_restore_canary(struct rli_server *server, const struct rli_server_info *info, const struct rli_saved_canary *saved,
                         int64_t epoch);
-/* Returns "", or a remark for a message that a grace period from before the maintenance may go on. */
-const char *rli_earlier_grace_note(const struct rli_canary *canary);
+/* Is `found` the saved canary, as rli_restore_canary writes it? */
+bool rli_is_restored(const struct rli_canary *found, const struct rli_saved_canary *saved);
+/* Returns for how long the canary's grace period has run, or RLI_NEVER if it is over. Without the server's clock that is 0. */
+rli_span rli_grace_age(struct rli_server *server, const struct rli_canary *canary);
 
 #endif

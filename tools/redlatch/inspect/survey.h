@@ -12,7 +12,7 @@
 struct survey {
     struct table servers; /* a row for each server, or for each shard of a cluster */
     size_t count, failing, in_grace;
-    int64_t grantable_ms; /* as look_grantable_ms, of the worst shard */
+    bool requests_wait; /* on some shard, for a grace period */
     bool lacks_quorum;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* trust.c - `redlatch trust --vouch`: after a restart of all servers, the operator says that no lock is held. */
+/* trust.c - `redlatch trust --vouch`: on new servers, or after a restart of all, the operator says that no lock is held. */
 #include "common/cause.h"
 #include "common/commands.h"
 #include "common/servers.h"
@@ -20,8 +20,11 @@ int trust_command(struct options *options)
         return code;
     if (rl_report_new(&report))
         return EXIT_SYSTEM;
-    if (!say_ask(options->yes,
-                 "A lock that is still held could be granted twice. Are you sure that none is held on these servers?")) {
+    if (servers_trust_all()) {
+        say("trust: with ?trust=all there is no grace period to end; to vouch for other clients, remove it from the URLs");
+        code = EXIT_CONFIG;
+    } else if (!say_ask(options->yes,
+                        "A lock that is still held could be granted twice. Are you sure that none is held on these servers?")) {
         code = EXIT_USAGE;
     } else {
         int rc = rl_client_vouch(client, report);

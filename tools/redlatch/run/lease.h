@@ -17,8 +17,9 @@ struct lease {
     struct holder outer;
 };
 
-/* Waits for it. The first call makes the client, which later terms reuse until servers_close. Returns true, or false with *ret_end: how to end. */
-bool lease_take(const struct run *run, struct lease *ret_lease, struct end_message *ret_end);
+/* Waits for it. The first call makes the client, which later terms reuse until servers_close, and fits a default ttl to
+ * its settings. Returns true, or false with *ret_end: how to end. */
+bool lease_take(struct run *run, struct lease *ret_lease, struct end_message *ret_end);
 
 /* The values for the command's environment. */
 struct grant lease_grant(const struct run *run, const struct lease *lease);
