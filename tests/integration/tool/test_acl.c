@@ -3,6 +3,7 @@
  *
  * A denial inside a script is often swallowed, so each case also reads the servers' ACL LOG. The event-loop calls send the same
  * commands as the blocking ones. */
+#define MAX_TTL "1h"
 #include "tool.h"
 
 #include "redlatch.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_cases.c - what users of other lock commands have run into: each test is one of their complaints, and `redlatch run` has to do better. */
+#define MAX_TTL "1h"
 #include "tool.h"
 
 /* ---- Waiting ------------------------------------------------------------------------------------------------------------------------ */

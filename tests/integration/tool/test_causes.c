@@ -2,6 +2,7 @@
 /* test_causes.c - the common mistakes of a set-up, with each kind of URL: rl_last_error, `run` and `doctor` must name the step,
  * the cause and the fix. With --all the whole table runs, and otherwise a sample. With RL_TEST_SHOW set, the messages are printed.
  * A lock or term that is lost must say why, too. */
+#define MAX_TTL "1h"
 #include "tool.h"
 
 #include "../real/resolver.h"
@@ -179,7 +180,7 @@ static void check_library(const struct mistake *m, enum kind kind, const char *u
     options.node_timeout_ms = node_timeout_ms(m);
     stall_begin();
     ts_equal(rl_client_new(url, &options, &client, NULL), RL_OK);
-    int status = rl_acquire(client, "job", 60000, 0, &lock);
+    int status = rl_acquire(client, "job", 30000, 0, &lock);
     ts_check(status == (m->status ? m->status : RL_E_NO_QUORUM), "%s (%s): %d: %s", m->name, url, status, rl_last_error());
     check_message(m, kind, url, "rl_acquire", rl_last_error());
     ts_equal(rl_acquire(client, "job", 0, 0, &lock), RL_E_INVALID); /* This replaces the message. */
@@ -323,7 +324,7 @@ static void check_loss(const struct loss *loss, const char *message)
     if (getenv("RL_TEST_SHOW")) /* NOLINT(concurrency-mt-unsafe): No other thread changes the environment. */
         printf("%s\n", message);
     contains(message, loss->words);
-    ts_check(!strstr(message, "max_ttl_ms") == !loss->longer_ttl_helps, "the advice is wrong: %s", message);
+    ts_check((strstr(message, "max_ttl_ms") || strstr(message, "--max-ttl")) == loss->longer_ttl_helps, "the advice is wrong: %s", message);
 }
 
 static void keep_last_error(rl_lock *lock, const rl_event *event, void *ret_message)
@@ -431,12 +432,12 @@ static void doctor_computes_the_ttl_for_a_failover(void **state)
     ts_deployment *service = ts_sentinel_start(&(ts_deployment_options){.detection_ms = 30000});
 
     (void)state;
-    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--urls", service->url, NULL});
+    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--max-ttl=30s", "--urls", service->url, NULL});
     contains(output, "down-after-milliseconds is 30000: a failover can stop renewal for 34 s");
-    contains(output, "51 s for locks, 63 s for run, 102 s for leaders; set max_ttl_ms");
+    contains(output, "51 s for locks, 63 s for run, 102 s for leaders; max_ttl_ms is only 30000, so first raise it in every client");
     output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--json", "--urls", cluster->url, NULL});
     contains(output, "cluster-node-timeout is 15000: a failover can stop renewal for 27 s");
-    contains(output, "40 s for locks, 51 s for run, 80 s for leaders; set max_ttl_ms");
+    contains(output, "40 s for locks, 51 s for run, 80 s for leaders\"");
     contains(output, "cluster-require-full-coverage is yes");
     for (int i = 0; i < cluster->count; i++)
         ts_command(cluster->members[i].server, "CONFIG SET cluster-require-full-coverage no");
@@ -485,7 +486,7 @@ static void check_hint(const char *url, const char *hint)
 
     rl_options_init(&options);
     options.node_timeout_ms = 10000;
-    ts_check(rl_client_new(url, &options, &client, NULL) < 0 || rl_acquire(client, "job", 600000, 0, &lock) < 0, "%s works", url);
+    ts_check(rl_client_new(url, &options, &client, NULL) < 0 || rl_acquire(client, "job", 30000, 0, &lock) < 0, "%s works", url);
     contains(rl_last_error(), hint);
     rl_client_free(client);
     check_tool_hint(url, "rl:", hint);

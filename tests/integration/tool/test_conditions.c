@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* test_conditions.c - `redlatch doctor` warns of each condition in the README's "Limits" that a server's settings can break.
  *
- * Each case starts from a server that meets all conditions, and breaks one. No setting shows a flush, a lost volume or mixed ttls;
- * test_doctor.c has clients that disagree, and test_managed.c services that hide their ids. */
+ * Each case starts from a server that meets all conditions, and breaks one. test_doctor.c
+ * has clients that disagree, and test_managed.c services that hide their ids. */
 #include "tool.h"
 
 /* The long timeout keeps a busy machine from causing warnings of its own. */
@@ -13,7 +13,7 @@ static void run_doctor(const ts_server *redis)
 
 static ts_server *start_sound_server(void)
 {
-    const char *const settings[] = {"--maxmemory-policy", "noeviction", "--appendonly", "yes", NULL};
+    const char *const settings[] = {"--maxmemory-policy", "noeviction", NULL};
     ts_server *redis = ts_server_start_with(&(ts_server_options){.args = settings, .own_clock = true});
 
     run_doctor(redis);
@@ -38,22 +38,23 @@ static void eviction(void **state)
     for (size_t i = 0; i < sizeof policies / sizeof *policies; i++) {
         ts_ok(redis, "CONFIG SET maxmemory-policy %s", policies[i]);
         ts_ok(redis, "CONFIG SET maxmemory 0");
-        expect_warning(redis, "locks can be evicted");
+        expect_warning(redis, "each eviction pauses all locks");
         ts_ok(redis, "CONFIG SET maxmemory 100mb");
-        expect_warning(redis, "locks can be evicted");
+        expect_warning(redis, "each eviction pauses all locks");
+        ts_equal(output_end, 2);
     }
     ts_server_stop(redis);
 }
 
-static void no_append_only_file(void **state)
+/* With a grace period, locks need no persistence. */
+static void no_append_only_file_under_trust_all(void **state)
 {
     ts_server *redis = start_sound_server();
 
     (void)state;
-    ts_ok(redis, "CONFIG SET appendonly no");
-    expect_warning(redis, "appendonly is off");
     ts_ok(redis, "CONFIG SET save %s", "1 1"); /* Snapshots are no substitute. */
-    expect_warning(redis, "appendonly is off");
+    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=20s", "--trust=all", "--urls", ts_server_url(redis), NULL});
+    ts_check(output_end == 1 && strstr(output, "appendonly is off"), "status %d: %s", output_end, output);
     ts_server_stop(redis);
 }
 
@@ -63,7 +64,7 @@ static void info_denied(void **state)
 
     (void)state;
     ts_ok(redis, "ACL SETUSER default -info");
-    expect_warning(redis, "no replication id can be read");
+    expect_warning(redis, "INFO");
     ts_server_stop(redis);
 }
 
@@ -105,5 +106,5 @@ static void clock_set_forward(void **state)
     ts_server_stop(redis);
 }
 
-TOOL_MAIN(2, "conditions", ts_test(eviction), ts_test(no_append_only_file), ts_test(info_denied), ts_test(time_denied),
+TOOL_MAIN(2, "conditions", ts_test(eviction), ts_test(no_append_only_file_under_trust_all), ts_test(info_denied), ts_test(time_denied),
           ts_test(replica_behind_a_plain_url), ts_test(clock_set_forward))

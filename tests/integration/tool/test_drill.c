@@ -76,7 +76,6 @@ static void crash(ts_deployment *d, int slot)
 {
     ts_server *primary = ts_primary_at(d, slot);
 
-    ts_equal(client("trust", "--vouch", "--yes", "--urls", d->url), 0);
     begin(d->url, "--ttl", "30s");
     ts_await_replicas(d, primary);
     ts_server_kill(primary);
@@ -116,15 +115,29 @@ static void crash_of_one_of_three(void **state)
     expect(0, "no lock for 5 s from");
 }
 
-static void flush_under_strict(void **state)
+static void flush(void **state)
 {
     ts_server *own = ts_server_start(NULL);
 
     (void)state;
-    begin(ts_server_url(own), "--trust", "strict", "--max-ttl", "8s");
+    begin(ts_server_url(own), "--max-ttl", "8s");
     ts_ok(own, "FLUSHALL");
     expect(0, "\"ttl_ms\":8000");
     expect_pause(8000);
+}
+
+/* The server is emptied while the drill knows it to be down, so its next new client could come first. */
+static void emptied_server(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+
+    (void)state;
+    begin(ts_server_url(own), "--max-ttl", "10s");
+    ts_server_kill(own);
+    await_text(&drill, "first error");
+    ts_sleep_ms(1000); /* A new client is due. */
+    ts_server_restart(own);
+    expect(0, "grace period on");
 }
 
 /* The canary that the application writes dates the loss, within milliseconds of the prompt. */
@@ -134,11 +147,10 @@ static void flush_behind_sentinel_right_after_the_prompt(void **state)
     ts_server *primary = ts_primary_at(d, 0);
 
     (void)state;
-    use_servers(d->url);
     struct tool application =
-        start("bench", "--clients", "1", "--hold", "3ms", "--ttl", "8s", "--trust", "strict", "--duration", "5m");
+        start("bench", "--urls", d->url, "--clients", "1", "--hold", "3ms", "--max-ttl", "8s", "--duration", "5m");
     for (int run = 0; run < 2; run++) {
-        begin(d->url, "--trust", "strict", "--ttl", "8s", "--duration", "40s");
+        begin(d->url, "--max-ttl", "8s", "--duration", "40s");
         ts_ok(primary, "FLUSHALL");
         expect(0, "grace period on");
     }
@@ -170,6 +182,7 @@ static void flush_right_after_the_prompt(void **state)
     ts_ok(own, "FLUSHALL");
     await_text(&drill, "overlap: ");
     interrupt_and_expect(1, "a held lock was granted");
+    check_output("appendonly is off");
 }
 
 static void new_connections_reach_an_empty_primary(void **state)
@@ -177,8 +190,8 @@ static void new_connections_reach_an_empty_primary(void **state)
     ts_proxy *proxy = ts_proxy_to(ts_server_start(NULL));
 
     (void)state;
-    begin(ts_proxy_url(proxy), "--node-timeout", "10s");
-    ts_proxy_target(proxy, ts_server_port(ts_server_start(NULL)));
+    begin(ts_proxy_url(proxy), "--node-timeout", "10s", "--trust", "all");
+    ts_proxy_target(proxy, ts_server_port(start_new_server()));
     expect(1, "granted to a new client");
 }
 
@@ -189,7 +202,7 @@ static void new_connections_reach_a_promoted_replica(void **state)
     ts_proxy *proxy = ts_proxy_to(primary);
 
     (void)state;
-    begin(ts_proxy_url(proxy), "--ttl", "5s", "--node-timeout", "10s");
+    begin(ts_proxy_url(proxy), "--max-ttl", "5s", "--node-timeout", "10s");
     await_locks(replica, 3);
     ts_ok(replica, "REPLICAOF NO ONE");
     ts_proxy_target(proxy, ts_server_port(replica));
@@ -207,17 +220,17 @@ static void quiet_run(void **state)
     begin(ts_server_url(own), "--node-timeout", "10s");
     await_rounds(own, 2);
     interrupt_and_expect(BUSY, "No failover was noticed");
-    check_output("appendonly is off");
-    check_output("\"ttl_ms\":60000,\"pause_ms\":0");
+    check_output("\"warnings\":[]");
+    check_output("\"ttl_ms\":30000,\"pause_ms\":0");
     assert_string_equal(ts_ok(own, "KEYS *drill*"), "");
     ts_check(ts_info_int(own, "total_commands_processed") < ts_mono_ms() - began, "over 1,000 commands a second");
 }
 
-/* The first run meets new servers, the second used ones, and the third has a new prefix. */
+/* The first run meets unused servers, and the second used ones. The third has a new prefix, and so begins with a grace period. */
 static void expect_no_event(const char *urls, ts_server *one)
 {
     for (int run = 0; run < 3; run++) {
-        begin(urls, "--node-timeout", "10s", "--ttl", "15s", "--prefix", run < 2 ? "rl:" : "other:");
+        begin(urls, "--node-timeout", "10s", "--max-ttl", run < 2 ? "15s" : "4s", "--prefix", run < 2 ? "rl:" : "other:");
         await_locks(one, 15);
         interrupt_and_expect(BUSY, "No failover was noticed");
     }
@@ -279,9 +292,9 @@ static void faults_before_the_prompt(void **state)
     ts_servers three;
 
     (void)state;
-    ts_servers_start(&three, 3, NULL);
+    ts_servers_start_with(&three, 3, &(ts_server_options){.unvouched = true});
     ts_server_kill(three.at[2]);
-    begin(three.urls, "--trust", "strict", "--ttl", "8s");
+    begin(three.urls, "--max-ttl", "8s");
     await_rounds(three.at[0], 8);
     interrupt_and_expect(BUSY, "o failover was noticed");
     check_output("waiting to begin");
@@ -296,10 +309,9 @@ static void loss_behind_sentinel_before_the_prompt(void **state)
 
     (void)state;
     snprintf(urls, sizeof urls, "%s,%s,%s", ts_server_url(two[0]), ts_server_url(two[1]), d->url);
-    use_servers(urls);
     ts_ok(ts_primary_at(d, 0), "FLUSHALL");
     /* The grace period dates from this client. On a busy machine, the drill itself may notice the loss only after its prompt. */
-    ts_equal(client("lock", "-n", "--ttl", "30s", "--trust", "strict", "--urls", d->url, "first"), BUSY);
+    ts_equal(client("lock", "-n", "--ttl", "30s", "--urls", d->url, "first"), BUSY);
     assert_true(ts_wait_present(ts_primary_at(d, 0), CANARY, SOON));
     begin(urls, "--ttl", "30s", "--node-timeout", "10s");
     await_rounds(two[0], 8);
@@ -326,7 +338,7 @@ static void outage_longer_than_the_ttl(void **state)
     ts_server *own = ts_server_start(NULL);
 
     (void)state;
-    begin(ts_server_url(own), "--ttl", "1s");
+    begin(ts_server_url(own), "--max-ttl", "1s");
     ts_save(own);
     ts_server_kill(own);
     ts_sleep_ms(1100);
@@ -334,15 +346,14 @@ static void outage_longer_than_the_ttl(void **state)
     expect(BUSY, "had expired");
 }
 
-/* Without INFO, a replica that has the canary looks like its primary. */
+/* With --proxy the tool reads no INFO, so a replica that has the canary looks like its primary. */
 static void unnoticed_failover(void **state)
 {
     ts_server *primary = ts_server_start(NULL), *replica = start_replica(primary);
     ts_proxy *proxy = ts_proxy_to(primary);
 
     (void)state;
-    ts_proxy_answer(proxy, "INFO", -1, "-NOPERM this user has no permissions to run the 'info' command\r\n");
-    begin(ts_proxy_url(proxy), "--ttl", "30s");
+    begin(ts_proxy_url(proxy), "--proxy", "--prefix", "new:", "--max-ttl", "10s");
     ts_proxy_target(proxy, ts_server_port(replica));
     ts_proxy_reset(proxy);
     ts_ok(primary, "SET last write");
@@ -351,30 +362,17 @@ static void unnoticed_failover(void **state)
     await_locks(replica, 50);
     interrupt_and_expect(BUSY, "clients cannot detect it");
     check_output("Planned maintenance");
-    check_output("+info");
-}
-
-/* The server is emptied while the drill knows it to be down, so its next new client could come first. */
-static void emptied_server_under_auto(void **state)
-{
-    ts_server *own = ts_server_start(NULL);
-
-    (void)state;
-    begin(ts_server_url(own), "--ttl", "10s");
-    ts_server_kill(own);
-    await_text(&drill, "first error");
-    ts_sleep_ms(1000); /* A new client is due. */
-    ts_server_restart(own);
-    expect(BUSY, "kept nothing");
-    ts_check(!strchr(ts_ok(own, "GET " CANARY), '+'), "the server was marked as new");
 }
 
 static void lucky_failover_under_trust_all(void **state)
 {
     ts_deployment *d = ts_cluster_start(&(ts_deployment_options){.replicas = 1});
 
+    char url[600];
+
     (void)state;
-    begin(d->url, "--trust", "all");
+    snprintf(url, sizeof url, "%s?trust=all", d->url);
+    begin(url, "--ttl", "30s");
     ts_failover(d, ts_primary_at(d, 0));
     expect(BUSY, "With trust = all");
 }
@@ -384,7 +382,7 @@ static void interrupted_in_the_grace_period(void **state)
     ts_server *own = ts_server_start(NULL);
 
     (void)state;
-    begin(ts_server_url(own), "--ttl", "10m");
+    begin(ts_server_url(own), "--max-ttl", "10m");
     ts_save(own);
     ts_server_restart(own);
     await_text(&drill, "grace period on");
@@ -434,7 +432,7 @@ int main(int argc, char **argv)
         ts_test(crash_of_each_shard),
         ts_test(crash_behind_sentinel),
         ts_test(crash_of_one_of_three),
-        ts_test(flush_under_strict),
+        ts_test(flush),
         ts_test(flush_behind_sentinel_right_after_the_prompt),
         ts_test(lagging_replica_under_trust_all),
         ts_test(new_connections_reach_a_promoted_replica),
@@ -442,7 +440,7 @@ int main(int argc, char **argv)
         ts_test(stall),
         ts_test(outage_longer_than_the_ttl),
         ts_test(unnoticed_failover),
-        ts_test(emptied_server_under_auto),
+        ts_test(emptied_server),
         ts_test(lucky_failover_under_trust_all),
         ts_test(no_event_on_one_server),
         ts_test(no_event_behind_sentinel),

@@ -2,6 +2,7 @@
 /* test_handover.c - planned maintenance on real Sentinel services and clusters (M1 to M7).
  *
  * The command under `handover` only waits, while the test plays the failover. */
+#define MAX_TTL "1h"
 #include "handover.h"
 
 #if TS_TLS

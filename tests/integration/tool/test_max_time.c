@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_max_time.c - `redlatch run --max-time` stops a command that hangs, and holds the lock until all of it is gone. */
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): WRITER joins literals */
+#define MAX_TTL "1h"
 #include "tool.h"
 
 static void a_command_that_is_in_time_keeps_its_status(void **state)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_pre_stop.c - pre-stop and post-start on a single server, run by the lines of the systemd drop-in (M1, M3, M4). */
+#define MAX_TTL "1h"
 #include "maintenance.h"
 
 #define SAVING "--save", "3600", "1"
@@ -183,7 +184,6 @@ static void a_flush_is_no_proof(void **state)
     ts_equal(pre_stop(own), 0);
     start_again(own);
     ts_command(own, "FLUSHALL");
-    (void)hold("takes-it-for-new");
     expect_no_proof(own, "lacks the marker");
 }
 
@@ -240,37 +240,69 @@ static void an_earlier_grace_period_runs_on(void **state)
     start_again(own);
     ts_equal(post_start(own), 1);
     char *before = ts_get(own, CANARY);
-    ts_equal(restart_cleanly(own), 0);
-    check_output("if an earlier one"); /* The tool does not know the clients' ttls, so it cannot tell whether that is over. */
+    ts_equal(restart_cleanly(own), 1);
+    check_output("an earlier one is still running");
     expect_grace_period();
     ts_check(strcmp(strrchr(ts_command(own, "GET " CANARY), ':'), strrchr(before, ':')) == 0, "it has started anew");
     free(before);
 }
 
-static void a_mark_is_revoked(void **state)
+static void a_grace_period_that_is_over_is_no_failure(void **state)
+{
+    ts_server *own = ts_server_start_with(&(ts_server_options){.args = (const char *[]){SAVING, NULL}, .own_clock = true, .unvouched = true});
+    (void)state;
+
+    ts_equal(post_start(own), 1);
+    ts_server_step(own, 3700000);
+    ts_equal(post_start(own), 0);
+    ts_equal(restart_cleanly(own), 0);
+    check_output("nothing was lost");
+}
+
+/* The canary has the stamp of the old run's evictions, but the new run counts from 0. */
+static void a_restart_after_an_earlier_eviction_resumes(void **state)
 {
     ts_server *own = ts_server_start((const char *[]){SAVING, NULL});
     (void)state;
 
-    setenv("REDLATCH_URLS", ts_server_url(own), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
-    (void)hold("first");
+    evict_keys(own);
+    use_servers(ts_server_url(own));
     ts_equal(restart_cleanly(own), 0);
-    check_output("if the server was first used less than");
-    ts_check(strstr(ts_command(own, "GET " CANARY), ":0+"), "the mark was kept");
+    expect_no_grace_period();
 }
 
-/* Holders can tell only from the mark that another client may have had their locks (R1). */
-static void a_mark_without_ids_is_passed_on(void **state)
+static void an_unnoticed_eviction_is_not_forgotten(void **state)
 {
-    ts_server *own = ts_server_start((const char *[]){"--user", "plain", "on", ">secret", "~*", "+@all", "-info", NULL});
-    char url[128];
+    ts_server *own = used_server(SAVING);
     (void)state;
 
-    snprintf(url, sizeof url, "redis://plain:secret@127.0.0.1:%d", ts_server_port(own));
-    setenv("REDLATCH_URLS", url, 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
-    (void)hold("first");
+    (void)hold("{b}late");
+    evict_keys(own);
+    ts_equal(pre_stop(own), 1);
+    check_output("predates an eviction");
+    start_again(own);
+    expect_no_proof(own, "no clean stop");
+}
+
+/* The marker survives, and both runs have evicted one key. The canary of post-start must be the one that clients accept. */
+static void an_eviction_after_the_start_is_no_proof(void **state)
+{
+    ts_server *own = ts_server_start((const char *[]){SAVING, NULL});
+    (void)state;
+
+    evict_keys(own);
+    setenv("REDLATCH_URLS", ts_server_url(own), 1); // NOLINT(concurrency-mt-unsafe): the test has one thread
+    ts_check(vouches(NULL), "%s", output);
+    ts_equal(pre_stop(own), 0);
+    start_again(own);
+    ts_ok(own, "PERSIST rl:redlatch-stop:");
+    evict_keys(own);
     ts_equal(post_start(own), 1);
-    ts_check(strstr(ts_command(own, "GET " CANARY), ":0+"), "the mark was dropped");
+    check_output("it has evicted keys");
+    char *written = ts_get(own, CANARY);
+    expect_grace_period();
+    ts_check(ts_holds(own, CANARY, written), "the first client has started it again");
+    free(written);
 }
 
 static void a_valid_canary_starts_no_grace_period(void **state)
@@ -286,7 +318,7 @@ static void a_valid_canary_starts_no_grace_period(void **state)
     start_again(own);
     expect_grace_period(); /* The client starts it. */
     ts_equal(post_start(own), 1);
-    check_output("a lock waits until its ttl has passed");
+    check_output("locks wait until max_ttl_ms has passed");
     expect_grace_period();
 }
 
@@ -564,8 +596,8 @@ int main(void)
         ts_test(a_start_without_the_tool_uses_the_file_up),
         ts_test(an_unnoticed_crash_is_not_forgotten),
         ts_test(an_earlier_grace_period_runs_on),
-        ts_test(a_mark_is_revoked),
-        ts_test(a_mark_without_ids_is_passed_on),
+        ts_test(a_grace_period_that_is_over_is_no_failure), ts_test(a_restart_after_an_earlier_eviction_resumes),
+        ts_test(an_unnoticed_eviction_is_not_forgotten), ts_test(an_eviction_after_the_start_is_no_proof),
         ts_test(a_valid_canary_starts_no_grace_period),
         ts_test(a_replica_could_take_the_address),
         ts_test(a_server_that_was_a_replica_is_no_proof),

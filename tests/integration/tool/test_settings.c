@@ -45,7 +45,7 @@ static ts_server *replica; /* of the first server */
 
 static void try_trust(void)
 {
-    expect_status(BUSY, "lock", "-n", "-t", "1m", "early"); /* Strict trust gives new servers a grace period. */
+    expect_status(BUSY, "lock", "-n", "-t", "1m", "early"); /* The prefix is new, and so has a grace period. */
     expect_status(0, "trust", "--vouch", "--yes");
 }
 
@@ -224,7 +224,9 @@ static void every_command_takes_the_shared_settings(void **state)
 static void the_flag_selects_the_server(void **state)
 {
     (void)state;
-    start_three(0, "fence = quorum\nfence_node = 2\n");
+    start_three(0, "fence = quorum\nfence_node = 2\nmax_ttl = 5m\n");
+    for (int i = 0; i < 3; i++)
+        ts_vouch(servers.at[i], "other:");
     expect_status(0, "run", "--fence-node=1", "-t", "5m", "job", TOOL, "run", "-t", "5m", "nested", "true");
     check_counter_is_only_on(1, "rl:job");
     check_counter_is_only_on(1, "rl:nested");
@@ -279,7 +281,7 @@ static void bench_leaves_the_record_alone(void **state)
     expect_status(75, "bench", "--drill", "--duration=3s"); /* No failover has come. */
     ts_equal(ts_servers_holding(&servers, RECORD), 0);
 
-    start_three(0, "");
+    start_three(0, "max_ttl = 5m\n");
     expect_status(0, "lock", "--fence-node=0", "-t", "5m", "held");
     ts_check(ts_exists(servers.at[0], RECORD), "the application has left no record");
     run_bench("--fence-node=1", 1); /* If it read the record, it would count on all servers. */
@@ -294,7 +296,7 @@ static void check_doctor(const char *flag, int status)
 static void doctor_reports_the_outage(void **state)
 {
     (void)state;
-    start_three(0, "");
+    start_three(0, "max_ttl = 5m\n");
     expect_status(0, "lock", "--fence-node=1", "-t", "5m", "held");
     check_doctor("--fence-node=2", 2); /* Locks are still granted to a client that has chosen another server. */
     ts_ok(servers.at[1], "CONFIG SET min-replicas-to-write 1");

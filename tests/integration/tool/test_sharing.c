@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_sharing.c - the tool with read locks and permits, and `run --reenter`. */
+#define MAX_TTL "1h"
 #include "tool.h"
 
 #include "deployment.h"

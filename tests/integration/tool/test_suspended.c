@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_suspended.c - `run` and `elect` that are suspended, before or after their command has started. */
+#define MAX_TTL "1h"
 #include "tool.h"
 
 #define RIVAL "0123456789abcdef0123456789abcdef"

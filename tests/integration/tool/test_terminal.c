@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_terminal.c - what a person sees: the tool runs on a pseudo-terminal of 80 by 24, whose screen is kept here. */
+#define MAX_TTL "1h"
 #include "deployment.h"
 #include "proxy.h"
 #include "tool.h"

@@ -17,12 +17,12 @@ static void by_the_environment(void **state)
     ts_equal(run_tool("lock", "-n", "-t", "30s", "token"), 75);
     ts_equal(run_tool("unlock", "token"), 64); /* no token */
     setenv("REDLATCH_TOKEN", output, 1);
-    ts_equal(run_tool("extend", "-t", "90s", "token"), 0);
+    ts_equal(run_tool("extend", "-t", "90s", "--max-ttl", "90s", "token"), 0);
     ts_between(ts_pttl(server, "rl:token"), 80000, 90000);
     ts_equal(run_tool("unlock", "token"), 0);
     ts_check(!ts_exists(server, "rl:token"), "not released");
     ts_equal(run_tool("unlock", "token"), 79);
-    ts_equal(run_tool("extend", "-t", "90s", "token"), 79);
+    ts_equal(run_tool("extend", "-t", "90s", "--max-ttl", "90s", "token"), 79);
     unsetenv("REDLATCH_TOKEN");
 }
 
@@ -34,7 +34,7 @@ static void by_a_file(void **state)
     ts_equal(run_tool("lock", "-t", "30s", "--fence", "quorum", "--token-file", file, "token"), 0);
     ts_equal(stat(file, &info), 0);
     ts_equal(info.st_mode & 0777, 0600);
-    ts_equal(run_tool("extend", "-t", "90s", "--token-file", file, "token"), 0);
+    ts_equal(run_tool("extend", "-t", "90s", "--max-ttl", "90s", "--token-file", file, "token"), 0);
     ts_equal(run_tool("unlock", "--token-file", file, "token"), 0);
     ts_check(!ts_exists(server, "rl:token"), "not released");
     ts_equal(run_tool("lock", "-t", "30s", "--token-file", "/no/such/directory/file", "token"), 71);
@@ -58,14 +58,25 @@ static void by_a_pipe_or_a_link_to_the_output(void **state)
 static void a_token_that_cannot_be_written_is_released(void **state)
 {
     static const char *const cases[][2] = {
-        {"mkfifo gone; exec 3<>gone 4>gone 3<&-; exec \"$0\" lock -t 10m token >&4", "stdout: Broken pipe"},
-        {"ulimit -f 0; exec \"$0\" lock -t 10m --token-file large token", "large: File too large"},
+        {"mkfifo gone; exec 3<>gone 4>gone 3<&-; exec \"$0\" lock -t 10m --max-ttl 10m token >&4", "stdout: Broken pipe"},
+        {"ulimit -f 0; exec \"$0\" lock -t 10m --max-ttl 10m --token-file large token", "large: File too large"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         output_of((const char *[]){"sh", "-c", "cd \"$1\" && eval \"$2\"", TOOL, directory, cases[i][0], NULL});
         ts_check(!ts_del(server, "rl:token"), "the lock stays closed after: %s", cases[i][0]);
         ts_check(output_end == 71 && strstr(output, cases[i][1]), "status %d: %s", output_end, output);
+    }
+}
+
+static void a_long_ttl_is_refused_with_advice(void **state)
+{
+    (void)state;
+    for (int extends = 0; extends < 2; extends++) {
+        output_of((const char *[]){TOOL, extends ? "extend" : "lock", "-t", "31s", "--token-file", file, "token", NULL});
+        const char *renewal = strstr(output, "renew a lease, so use --ttl 30s or less");
+        ts_check(output_end == 64 && renewal && strstr(renewal, "raise --max-ttl in every client"), "%d: %s", output_end, output);
+        ts_equal(run_tool(extends ? "unlock" : "lock", "--token-file", file, "token", extends ? NULL : "-t30s"), 0);
     }
 }
 
@@ -76,7 +87,7 @@ static void a_stale_token(void **state)
     ts_equal(run_tool("lock", "-t", "30s", "--token-file", file, "token"), 0);
     ts_set_px(server, "rl:token", "0123456789abcdef0123456789abcdef:another", 0);
     ts_equal(run_tool("unlock", "--token-file", file, "token"), 79);
-    ts_equal(run_tool("extend", "-t", "90s", "--token-file", file, "token"), 79);
+    ts_equal(run_tool("extend", "-t", "90s", "--max-ttl", "90s", "--token-file", file, "token"), 79);
     ts_check(ts_exists(server, "rl:token"), "another's lock was released");
     ts_del(server, "rl:token");
 }
@@ -106,7 +117,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {ts_test(by_the_environment),  ts_test(by_a_file),
                                        ts_test(a_stale_token),       ts_test(by_a_pipe_or_a_link_to_the_output),
-                                       ts_test(ends_while_it_waits), ts_test(a_token_that_cannot_be_written_is_released)};
+                                       ts_test(ends_while_it_waits), ts_test(a_long_ttl_is_refused_with_advice), ts_test(a_token_that_cannot_be_written_is_released)};
     ts_need_server();
     return ts_run_group("token", tests, sizeof tests / sizeof *tests, start_with_file, stop_server);
 }
