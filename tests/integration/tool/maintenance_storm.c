@@ -4,6 +4,7 @@
  * and must have lost nothing when the tool says so.
  *
  * usage: test_tool_maintenance_storm [SECONDS [SEED]]     A single server, Sentinel and a cluster each get that time, at once. */
+#define MAX_TTL "4000ms" /* This is TTL_MS. */
 #include "application.h"
 #include "deployment.h"
 #include "maintenance.h"
@@ -68,6 +69,7 @@ static void *contend(void *argument)
 
     rl_options_init(&options);
     options.fence = RL_FENCE_QUORUM;
+    options.max_ttl_ms = TTL_MS;
     if (rl_client_new(ledger.url, &options, &own, NULL) != RL_OK)
         return NULL;
     for (; !ledger.over; ts_sleep_ms(20)) {
@@ -235,7 +237,7 @@ static void storm(const char *kind)
     ts_time_limit((int)seconds + 120);
     primary = d ? ts_primary_at(d, SLOT) : ts_server_start(saving);
     ledger.url = d ? d->url : ts_server_url(primary);
-    use_servers(ledger.url);
+    setenv("REDLATCH_URLS", ledger.url, 1); // NOLINT(concurrency-mt-unsafe): no other thread reads it
     start_application((ts_server *[]){primary, d ? ts_replica_of(d, primary, 0) : NULL, NULL});
     for (int i = 0; i < CLIENTS; i++) {
         states[i] = draw(&state, 1000000);

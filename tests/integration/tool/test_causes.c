@@ -324,7 +324,8 @@ static void check_loss(const struct loss *loss, const char *message)
     if (getenv("RL_TEST_SHOW")) /* NOLINT(concurrency-mt-unsafe): No other thread changes the environment. */
         printf("%s\n", message);
     contains(message, loss->words);
-    ts_check((strstr(message, "max_ttl_ms") || strstr(message, "--max-ttl")) == loss->longer_ttl_helps, "the advice is wrong: %s", message);
+    ts_check((strstr(message, "max_ttl_ms") || strstr(message, "--max-ttl")) == loss->longer_ttl_helps, "the advice is wrong: %s",
+             message);
 }
 
 static void keep_last_error(rl_lock *lock, const rl_event *event, void *ret_message)
@@ -434,7 +435,8 @@ static void doctor_computes_the_ttl_for_a_failover(void **state)
     (void)state;
     output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--max-ttl=30s", "--urls", service->url, NULL});
     contains(output, "down-after-milliseconds is 30000: a failover can stop renewal for 34 s");
-    contains(output, "51 s for locks, 63 s for run, 102 s for leaders; max_ttl_ms is only 30000, so first raise it in every client");
+    contains(output,
+             "51 s for locks, 63 s for run, 102 s for leaders; max_ttl_ms is only 30000, so first raise it in every client");
     output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--json", "--urls", cluster->url, NULL});
     contains(output, "cluster-node-timeout is 15000: a failover can stop renewal for 27 s");
     contains(output, "40 s for locks, 51 s for run, 80 s for leaders\"");

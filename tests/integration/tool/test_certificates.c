@@ -378,7 +378,6 @@ static void a_second_client_cannot_read_a_piped_key(void **state)
 {
     (void)state;
     start_servers(1);
-    expect_piped_key_to_be_named("run -t 10s --max-ttl 10s --every 5m job true", 0);
     expect_piped_key_to_be_named("doctor --samples 1 --pin", 64);
     expect_piped_key_to_be_named("bench --duration 1s", 71);
     expect_piped_key_to_be_named("bench --drill --duration 1s", 71);

@@ -53,7 +53,8 @@ static void no_append_only_file_under_trust_all(void **state)
 
     (void)state;
     ts_ok(redis, "CONFIG SET save %s", "1 1"); /* Snapshots are no substitute. */
-    output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=20s", "--trust=all", "--urls", ts_server_url(redis), NULL});
+    output_of(
+        (const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=20s", "--trust=all", "--urls", ts_server_url(redis), NULL});
     ts_check(output_end == 1 && strstr(output, "appendonly is off"), "status %d: %s", output_end, output);
     ts_server_stop(redis);
 }
@@ -106,5 +107,5 @@ static void clock_set_forward(void **state)
     ts_server_stop(redis);
 }
 
-TOOL_MAIN(2, "conditions", ts_test(eviction), ts_test(no_append_only_file_under_trust_all), ts_test(info_denied), ts_test(time_denied),
-          ts_test(replica_behind_a_plain_url), ts_test(clock_set_forward))
+TOOL_MAIN(2, "conditions", ts_test(eviction), ts_test(no_append_only_file_under_trust_all), ts_test(info_denied),
+          ts_test(time_denied), ts_test(replica_behind_a_plain_url), ts_test(clock_set_forward))

@@ -384,6 +384,42 @@ static void a_replica_evicts_locks(void **state)
     expect_not_skipped("has evicted keys, perhaps locks; unless it is a cache, turn eviction off. Only while it is a replica");
 }
 
+/* Its replica sees only a deletion, and has the marker. */
+static void the_old_primary_evicts_a_lock(void **state)
+{
+    (void)state;
+    deploy_plain("yes");
+    (void)hold("{b}late");
+    begin_listed(replica, primary);
+    ts_ok(primary, "PERSIST rl:redlatch-stop:");
+    evict_keys(primary);
+    fail_over_plain();
+    expect_not_skipped("the old primary has evicted keys");
+}
+
+static void an_earlier_eviction_is_no_obstacle(void **state)
+{
+    (void)state;
+    deploy_plain("yes");
+    evict_keys(primary);
+    ts_ok(primary, "DEL rl:{b}before");
+    use_servers(ts_server_url(primary));
+    begin_listed(replica, primary);
+    fail_over_plain();
+    expect_skipped();
+}
+
+static void an_earlier_grace_period_is_no_success(void **state)
+{
+    (void)state;
+    deploy_plain("yes");
+    ts_del(primary, CANARY);
+    expect_grace_period();
+    begin_listed(replica, primary);
+    fail_over_plain();
+    expect_not_skipped("an earlier one is still running");
+}
+
 /* The replica cannot select the database, so it flushes that of the locks. */
 static void a_replica_has_fewer_databases(void **state)
 {
@@ -397,7 +433,6 @@ static void a_replica_has_fewer_databases(void **state)
     begin_listed(replica, primary);
     ts_check(!ts_exists(replica, "rl:{b}late"), "the replica still has the lock");
     fail_over_plain();
-    ts_set_px(replica, CANARY, "lost", 0); /* No client shall take the empty server for a new one. */
     expect_not_skipped("unexpected_error_replies");
 }
 
@@ -545,7 +580,6 @@ static void a_flush_before_the_failover(void **state)
     ts_command(primary, "CLIENT PAUSE 30000 WRITE");
     ts_await_replicas(d, primary);
     promote(replica, 1);
-    ts_set_px(replica, CANARY, "lost", 0); /* No client shall take the empty server for a new one. */
     expect_not_skipped("lacks the marker");
 }
 
@@ -1205,7 +1239,7 @@ static void cluster_restarts_empty(void **state)
     free(key);
 }
 
-/* With the others away no poll succeeds, so only the placeholder is written. */
+/* With the others away no poll succeeds, so the first client starts the grace period. */
 static void cluster_node_starts_alone(void **state)
 {
     (void)state;
@@ -1250,6 +1284,9 @@ int main(void)
         without_sentinels(the_old_primary_becomes_a_writable_replica),
         without_sentinels(a_writable_replica_is_promoted),
         without_sentinels(a_replica_evicts_locks),
+        without_sentinels(the_old_primary_evicts_a_lock),
+        without_sentinels(an_earlier_eviction_is_no_obstacle),
+        without_sentinels(an_earlier_grace_period_is_no_success),
         without_sentinels(a_replica_has_fewer_databases),
         without_sentinels(an_unnoticed_crash_before_the_failover),
         ts_test(an_unnoticed_failover_before_this_one),

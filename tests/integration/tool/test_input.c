@@ -113,6 +113,7 @@ static void urls_of_redis_plus_plus(void **state)
 static void files_as_editors_save_them(void **state)
 {
     (void)state;
+    ts_vouch(server, "app:");
     ts_set_px(server, "app:job", DIGITS, 0);
     write_file("conf", "\xef\xbb\xbfURLS = \"%s/\",\r\nPrefix = \"app:\" ; ours\r\nproxy = yes\r\n", ts_server_url(server));
     ts_equal(run_tool("run", "-n", "--config", "./conf", "job", "true"), 75);
@@ -211,7 +212,7 @@ static void follows_a_new_password(void **state)
 static void at_least_is_not_the_whole_lease(void **state)
 {
     (void)state;
-    ts_equal(run_tool("run", "-t", "1h", "--at-least", "10m", "least", "true"), 0);
+    ts_equal(run_tool("run", "--max-ttl", "1h", "-t", "1h", "--at-least", "10m", "least", "true"), 0);
     ts_between(ts_pttl(server, "rl:least"), 500000, 600000);
 }
 
@@ -226,10 +227,10 @@ static void at_least_tells_a_waiter(void **state)
     (void)state;
     write_file("busy", "%s", "");
     write_file("patient", "check_ms = 10m\n");
-    struct tool holder =
-        start("run", "-t", "1h", "--at-least", "2s", "woken", "sh", "-c", "echo ready; while [ -e busy ]; do sleep 0.05; done");
+    struct tool holder = start("run", "--max-ttl", "1h", "-t", "1h", "--at-least", "2s", "woken", "sh", "-c",
+                               "echo ready; while [ -e busy ]; do sleep 0.05; done");
     await_text(&holder, "ready");
-    struct tool waiter = start("run", "--config", "./patient", "woken", "true");
+    struct tool waiter = start("run", "--config", "./patient", "--max-ttl", "1h", "woken", "true");
     ts_check(ts_eventually(SOON, somebody_waits, NULL), "it does not queue");
     ts_command(server, "CONFIG RESETSTAT");
     unlink("busy");
@@ -243,7 +244,8 @@ static void at_least_needs_no_queue(void **state)
     (void)state;
     ts_command(server, "ACL SETUSER plain reset on >secret ~rl:* +@all");
     write_file("plain", "redis://plain:secret@127.0.0.1:%d\n", ts_server_port(server));
-    says("", "run", "--urls-file", "plain", "--fence", "none", "-t", "1h", "--at-least", "10m", "queueless", "true");
+    says("", "run", "--urls-file", "plain", "--fence", "none", "--max-ttl", "1h", "-t", "1h", "--at-least", "10m", "queueless",
+         "true");
     ts_between(ts_pttl(server, "rl:queueless"), 500000, 600000);
     ts_del(server, "rl:queueless");
 }
@@ -403,6 +405,7 @@ static void text_stays_text(void **state)
 static void a_table_on_a_terminal(void **state)
 {
     (void)state;
+    ts_vouch(server, "t:");
     ts_set_px(server, "t:invoice-42", DIGITS ":web-3:812", 7290000);
     ts_set_px(server, "t:\xc3\xa4\a", DIGITS ":web-3:812", 7290000);
     struct tool terminal = start_on_terminal(TOOL, "status", "--all", "--prefix", "t:");

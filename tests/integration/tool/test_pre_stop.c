@@ -249,7 +249,8 @@ static void an_earlier_grace_period_runs_on(void **state)
 
 static void a_grace_period_that_is_over_is_no_failure(void **state)
 {
-    ts_server *own = ts_server_start_with(&(ts_server_options){.args = (const char *[]){SAVING, NULL}, .own_clock = true, .unvouched = true});
+    ts_server *own =
+        ts_server_start_with(&(ts_server_options){.args = (const char *[]){SAVING, NULL}, .own_clock = true, .unvouched = true});
     (void)state;
 
     ts_equal(post_start(own), 1);
@@ -596,8 +597,10 @@ int main(void)
         ts_test(a_start_without_the_tool_uses_the_file_up),
         ts_test(an_unnoticed_crash_is_not_forgotten),
         ts_test(an_earlier_grace_period_runs_on),
-        ts_test(a_grace_period_that_is_over_is_no_failure), ts_test(a_restart_after_an_earlier_eviction_resumes),
-        ts_test(an_unnoticed_eviction_is_not_forgotten), ts_test(an_eviction_after_the_start_is_no_proof),
+        ts_test(a_grace_period_that_is_over_is_no_failure),
+        ts_test(a_restart_after_an_earlier_eviction_resumes),
+        ts_test(an_unnoticed_eviction_is_not_forgotten),
+        ts_test(an_eviction_after_the_start_is_no_proof),
         ts_test(a_valid_canary_starts_no_grace_period),
         ts_test(a_replica_could_take_the_address),
         ts_test(a_server_that_was_a_replica_is_no_proof),

@@ -46,6 +46,7 @@ static void tells_failures_apart(void **state)
     out = fopen(file, "w");
     fprintf(out, "urls = %s\nprefix = other:\n", ts_server_url(server));
     fclose(out);
+    ts_vouch(server, "other:");
     ts_equal(run_tool("run", "-n", "--set", file, "taken", "true"), 0); /* with another prefix it is another lock */
     ts_equal(run_tool("run", "--set", "no-such-set", "taken", "true"), 78);
     struct tool tool = start("run", "--urls", urls, "taken", "true");

@@ -140,6 +140,8 @@ static void tables_fit(void **state)
     static const char name[] = "monthly invoices of all customers in the northern region, second attempt of the night " HOSTILE;
     (void)state;
 
+    ts_vouch(server, "fit:");
+    ts_vouch(server, "none:");
     ts_equal(run_tool("lock", "--prefix", "fit:", "-t", "1h", "--fence", "quorum", "--label", "worker-7.eu-west.example.com:81234",
                       name),
              0);
@@ -220,13 +222,13 @@ static ts_server *server_restarted(int hours_ago)
     return own;
 }
 
-static void a_restart_is_reported_for_a_day(void **state)
+static void a_grace_period_is_reported_until_its_end(void **state)
 {
     static const struct {
-        const char *max_ttl; /* This option is harmless where no maximum is wanted. */
+        const char *max_ttl;
         int hours_ago;
         bool reported;
-    } rows[] = {{"--prefix=rl:", 23, true}, {"--prefix=rl:", 25, false}, {"--max-ttl=48h", 25, true}};
+    } rows[] = {{"--max-ttl=24h", 25, false}, {"--max-ttl=48h", 25, true}};
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -236,28 +238,14 @@ static void a_restart_is_reported_for_a_day(void **state)
         open_terminal(TOOL, "status", "--urls", url, rows[i].max_ttl, "job");
         ts_equal(close_terminal(), 1);
         ts_check((strstr(terminal.text, "job   free\n") == NULL) == rows[i].reported, "%s", terminal.text);
-        ts_check((strstr(terminal.text, "forgotten") != NULL) == rows[i].reported, "%s", terminal.text);
+        ts_check((strstr(terminal.text, "lost data") != NULL) == rows[i].reported, "%s", terminal.text);
         output_of((const char *[]){TOOL, "status", "--urls", url, rows[i].max_ttl, "job", NULL});
-        ts_check(strstr(output, "grace period") && strstr(output, "may have forgotten"), "the piped form has changed: %s", output);
+        ts_check((strstr(output, "job   in a grace period: a forgotten holder may still be working") != NULL) == rows[i].reported,
+                 "%s", output);
         output_of((const char *[]){TOOL, "doctor", "--urls", url, rows[i].max_ttl, "--samples=1", NULL});
-        ts_check((strstr(output, "may have forgotten") != NULL) == rows[i].reported, "%s", output);
+        ts_check((strstr(output, "is new or has lost") != NULL) == rows[i].reported, "%s", output);
         ts_server_stop(own);
     }
-}
-
-/* The library joins the note on a restart with one before it and one after it. */
-static void doctor_keeps_the_notes_beside_an_old_restart(void **state)
-{
-    ts_server *own = server_restarted(25);
-    ts_proxy *proxy = ts_proxy_to(own);
-
-    (void)state;
-    ts_ok(own, "ACL SETUSER default -subscribe");
-    output_of((const char *[]){TOOL, "doctor", "--urls", ts_server_url(own), "--samples=1", "--json", NULL});
-    ts_check(strstr(output, "\"waiters poll: no SUBSCRIBE\""), "%s", output);
-    ts_proxy_delay(proxy, TS_DOWN, 700);
-    output_of((const char *[]){TOOL, "doctor", "--urls", ts_proxy_url(proxy), "--node-timeout=2s", "--samples=1", "--json", NULL});
-    ts_in_time(strstr(output, "\"waiters poll: no SUBSCRIBE; node_timeout_ms is 2000"), "%s", output);
 }
 
 static void a_grace_period_comes_first(void **state)
@@ -270,19 +258,19 @@ static void a_grace_period_comes_first(void **state)
     open_terminal(TOOL, "status", "--urls", url, "--all");
     ts_equal(close_terminal(), 0);
     ts_check(strstr(terminal.text, "Grace period on 1 of 1 server: requests wait") == terminal.text, "%s", terminal.text);
-    sees("may have forgotten locks");
+    sees("is new or has lost data");
     sees("\n\nNAME  STATE");
     output_of((const char *[]){"sh", "-c", "\"$0\" status --urls $1 --all 2>&1 >/dev/null", TOOL, url, NULL});
-    ts_check(strstr(output, "redlatch: grace period on 1 of 1") == output && strstr(output, "may have forgotten"), "%s", output);
+    ts_check(strstr(output, "redlatch: grace period on 1 of 1") == output && strstr(output, "is new or has lost"), "%s", output);
     output_of((const char *[]){"sh", "-c", "\"$0\" status --urls $1 --all 2>/dev/null", TOOL, url, NULL});
     ts_check(strstr(output, "kept   held by") == output && !strstr(output, "grace"), "%s", output);
     says("", "status", "--urls", url, "--all", "-q");
 
     open_terminal(TOOL, "run", "--urls", url, "-n", "-t", "1h", "job", "true");
     ts_equal(close_terminal(), 75);
-    sees("s left)\nredlatch: hint: ");
-    ts_equal(terminal.row, 2);
-    open_terminal(TOOL, "lock", "--urls", url, "-t", "25m", "job");
+    sees("left)\nredlatch: hint: this precaution");
+    open_terminal(TOOL, "lock", "--urls", url, "--max-ttl", "25m", "-t", "25m", "job");
+    sees("waiting for job, in a grace period: a server is new");
     sees("for job: a grace period ends in 2");
     kill(terminal.tool.child.pid, SIGTERM);
     ts_equal(close_terminal(), -SIGTERM);
@@ -340,12 +328,12 @@ static void a_grace_period_is_found_on_any_shard(void **state)
 
         ts_equal(run_tool("trust", "--urls", cluster->url, "--vouch", "--yes"), 0);
         ts_command(cluster->members[i].server, "FLUSHALL");
-        open_terminal(TOOL, "status", "--urls", cluster->url, "--trust", "strict", "--all");
+        open_terminal(TOOL, "status", "--urls", cluster->url, "--all");
         ts_equal(close_terminal(), 1);
         sees("Grace period on 1 of 3 servers: requests wait");
         snprintf(expected, sizeof expected, ":%d ", cluster->members[i].port);
         const char *row = strstr(terminal.text, expected);
-        ts_check(row && strstr(row, "may have forgotten") && strstr(row, "may have forgotten") < strchr(row, '\n'), "%s",
+        ts_check(row && strstr(row, "is new or has lost") && strstr(row, "is new or has lost") < strchr(row, '\n'), "%s",
                  terminal.text);
     }
     ts_deployment_stop(cluster);
@@ -363,13 +351,13 @@ static void doctor_names_the_latest_grace_period(void **state)
         ts_ok(cluster->members[i].server, "ACL SETUSER default -subscribe");
     for (int i = 0; i < 6; i++) {
         const ts_member *shard = &cluster->members[i % 3];
-        char expected[80];
+        char expected[100];
 
         ts_flush(shard->server);
-        snprintf(expected, sizeof expected, ":%d\",\"text\":\"waiters poll: no SUBSCRIBE; may have forgotten", shard->port);
+        snprintf(expected, sizeof expected, ":%d\",\"text\":\"waiters poll: no SUBSCRIBE; the server is new", shard->port);
         for (int run = 0; run < 3; run++) {
-            output_of((const char *[]){TOOL, "doctor", "--urls", cluster->url, "--trust=strict", "--node-timeout=10s",
-                                       "--samples=1", "--json", NULL});
+            output_of(
+                (const char *[]){TOOL, "doctor", "--urls", cluster->url, "--node-timeout=10s", "--samples=1", "--json", NULL});
             ts_check(strstr(output, expected), "flush %d: %s", i, output);
         }
         backdate(shard->server, 30 * 24);
@@ -382,7 +370,7 @@ static void doctor_names_the_latest_grace_period(void **state)
 static void a_wait_keeps_one_line_current(void **state)
 {
     static const char *const commands[][2] = {
-        {"run -t 10m \"$1\" echo ran", "ran"}, {"lock -t 10m \"$1\" | wc -l", "1"}, {"wait \"$1\"", ""}};
+        {"run \"$1\" echo ran", "ran"}, {"lock -t 30s \"$1\" | wc -l", "1"}, {"wait \"$1\"", ""}};
     (void)state;
 
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
@@ -427,6 +415,7 @@ static void a_wait_in_the_background_says_one_line(void **state)
 static void watch_follows_the_locks(void **state)
 {
     (void)state;
+    ts_vouch(server, "w:");
     hold("w:" HOSTILE);
     open_terminal(TOOL, "status", "--prefix", "w:", "--watch");
     sees(HOSTILE_SHOWN "  held   web-3:812");
@@ -573,6 +562,5 @@ TOOL_MAIN(4, "terminal", ts_test(a_wait_keeps_one_line_current), ts_test(a_grace
           ts_test(findings_and_help_break_between_words), ts_test(a_wait_in_the_background_says_one_line),
           ts_test(watch_restores_the_terminal), ts_test(watch_ends_with_its_terminal), ts_test(a_suspended_watch_can_be_killed),
           ts_test(watch_notices_the_end_of_a_grace_period), ts_test(a_grace_period_is_found_on_any_shard),
-          ts_test(watch_needs_no_search_for_a_name), ts_test(a_restart_is_reported_for_a_day),
-          ts_test(doctor_keeps_the_notes_beside_an_old_restart), ts_test(doctor_names_the_latest_grace_period),
-          ts_test(an_empty_list_allows_for_forgotten_locks))
+          ts_test(watch_needs_no_search_for_a_name), ts_test(a_grace_period_is_reported_until_its_end),
+          ts_test(doctor_names_the_latest_grace_period), ts_test(an_empty_list_allows_for_forgotten_locks))

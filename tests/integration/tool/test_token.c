@@ -115,9 +115,13 @@ static int start_with_file(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {ts_test(by_the_environment),  ts_test(by_a_file),
-                                       ts_test(a_stale_token),       ts_test(by_a_pipe_or_a_link_to_the_output),
-                                       ts_test(ends_while_it_waits), ts_test(a_long_ttl_is_refused_with_advice), ts_test(a_token_that_cannot_be_written_is_released)};
+    const struct CMUnitTest tests[] = {ts_test(by_the_environment),
+                                       ts_test(by_a_file),
+                                       ts_test(a_stale_token),
+                                       ts_test(by_a_pipe_or_a_link_to_the_output),
+                                       ts_test(ends_while_it_waits),
+                                       ts_test(a_long_ttl_is_refused_with_advice),
+                                       ts_test(a_token_that_cannot_be_written_is_released)};
     ts_need_server();
     return ts_run_group("token", tests, sizeof tests / sizeof *tests, start_with_file, stop_server);
 }
