@@ -11,7 +11,7 @@
 
 #include <pthread.h>
 
-enum { LEASE = 60000 };
+enum { LEASE = 30000 };
 
 static ts_servers cluster;
 static char one_url[128], three_urls[384];

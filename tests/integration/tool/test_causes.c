@@ -71,8 +71,8 @@ static const struct mistake mistakes[] = {
     {"Sentinel as a data server", P, 0, .target = A_SENTINEL, .words = {"login: this is a Sentinel's port", "redis+sentinel://"}},
     {"denied SET", ALL, P, LIMITED, .denied = "-set", .words = {"command: ", "ACL"}},
     {"denied keys", ALL, 0, LIMITED, .denied = "resetkeys", .words = {"command: NOPERM", "~"}},
-    {"denied TIME", S | C, 0, LIMITED, .denied = "-time", .words = {"command: NOPERM", "'time'", "ACL"}},
-    {"denied INFO", C, C, LIMITED, .denied = "-info", .words = {"command: NOPERM", "'info'", "a Cluster URL needs INFO"}},
+    {"denied TIME", ALL, 0, LIMITED, .denied = "-time", .words = {"command: NOPERM", "'time'", "ACL"}},
+    {"denied INFO", ALL, C, LIMITED, .denied = "-info", .words = {"command: NOPERM", "'info'", "needs INFO: allow it"}},
     {"denied poll", C, 0, LIMITED, .denied = "-cluster", .words = {"discovery: ", "command: NOPERM", "'cluster"}},
 #if TS_TLS
     {"TLS on the server only", ALL, 0, .setup = ENCRYPTED, .words = {"TLS", "rediss"}},

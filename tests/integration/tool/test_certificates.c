@@ -383,6 +383,17 @@ static void a_second_client_cannot_read_a_piped_key(void **state)
     expect_piped_key_to_be_named("bench --drill --duration 1s", 71);
 }
 
+static void a_hold_needs_no_second_client(void **state)
+{
+    static const char script[] =
+        "cat client.pem | \"$0\" run --ca-file ca.pem --cert-file client.pem --key-file /dev/stdin --every 5m job true";
+
+    (void)state;
+    start_servers(1);
+    assert_string_equal(output_of((const char *[]){"sh", "-c", script, TOOL, NULL}), "");
+    ts_between(ts_pttl(all.at[0], "rl:job"), 60000, 150000);
+}
+
 /* One case at a time: under ASan, one can need half a core, which is more than this program gets beside others. */
 TOOL_MAIN(1, "certificates", ts_test(new_ca_on_three_servers), ts_test(new_pair_on_three_servers), ts_test(new_ca_behind_sentinel),
           ts_test(new_pair_behind_sentinel), ts_test(new_ca_in_a_cluster), ts_test(new_pair_in_a_cluster),
@@ -390,4 +401,4 @@ TOOL_MAIN(1, "certificates", ts_test(new_ca_on_three_servers), ts_test(new_pair_
           ts_test(one_refusing_sentinel_is_not_followed), ts_test(a_hanging_file_does_not_hold_up_the_keeper),
           ts_test(the_hold_after_a_job_follows), ts_test(only_sentinels_need_the_new_pair),
           ts_test(a_pair_that_stays_refused_ends_the_tool), ts_test(an_expired_pair_is_replaced_in_an_outage),
-          ts_test(a_second_client_cannot_read_a_piped_key))
+          ts_test(a_second_client_cannot_read_a_piped_key), ts_test(a_hold_needs_no_second_client))

@@ -93,9 +93,11 @@ static void the_search_walks_every_shard(void **state)
 /* The seed takes longer than the 1.5 s that `status --all` spends on the servers' state. */
 static void status_names_the_grace_period_of_every_shard(void **state)
 {
-#define SETTINGS "--urls", url, "--trust", "strict", "--max-ttl", "10m", "--node-timeout", "20s"
+#define SETTINGS "--urls", url, "--max-ttl", "10m", "--node-timeout", "20s"
     (void)state;
     deploy();
+    for (int i = 0; i < SHARDS; i++)
+        ts_flush(cluster->members[i].server);
     (void)output_of((const char *[]){TOOL, "doctor", SETTINGS, "--samples", "1", NULL}); /* This starts them. */
     ts_proxy_fault(seed, "CLUSTER SLOTS", 0, TS_DELAY_REPLY, 2000);
     bool saw_all = strstr(output_of((const char *[]){TOOL, "status", SETTINGS, "--all", NULL}), "grace period on 3 of 3 servers");

@@ -113,8 +113,8 @@ static void check_outage_after_resuming(bool reenter)
     ts_server *elsewhere = ts_server_start(NULL);
 
     hold();
-    struct tool job = reenter ? start_job("run", "--urls", ts_server_url(elsewhere), "-t", "5m", "job", TOOL, "run", "--urls",
-                                          ts_server_url(server), "--reenter", "-v", "-t", "5m", "-c", "job", "exit 3")
+    struct tool job = reenter ? start_job("run", "--urls", ts_server_url(elsewhere), "-t", "5m", "job", TOOL, "run", MAX_TTL_FLAG,
+                                          "--urls", ts_server_url(server), "--reenter", "-v", "-t", "5m", "-c", "job", "exit 3")
                               : start_job("run", "-v", "-t", "5m", "-c", "job", "exit 3");
     let_it_miss_its_turn(&job, SIGTSTP);
     ts_server_pause(server);
