@@ -51,7 +51,7 @@ static void locks_return_after_loading(void **state)
 
     (void)state;
     options.trust = RL_TRUST_AUTO;
-    load.ttl_ms = 2 * modest_timeout();
+    options.max_ttl_ms = load.ttl_ms = 2 * modest_timeout();
     ts_proxy_delay(proxy, TS_BOTH, ONE_WAY_MS);
     base_start(&load.loop);
     load.loop.async = async_with(&load.loop, ts_proxy_url(proxy), &options);

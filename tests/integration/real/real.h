@@ -56,6 +56,16 @@ static inline void make_fresh(ts_server *server)
     ts_command(server, "CONFIG RESETSTAT");
 }
 
+/* It keeps its data, since nobody listens at its primary's port. The port stays reserved until the program ends. */
+static inline void make_replica_of_nobody(ts_server *server)
+{
+    static int port, guard;
+
+    if (!port)
+        port = ts_port_reserve(&guard);
+    ts_ok(server, "REPLICAOF 127.0.0.1 %d", port);
+}
+
 static inline int real_setup(void **state)
 {
     int rc = ts_setup_named(state);
@@ -124,6 +134,16 @@ static inline rl_client *patient(const char *urls)
     return client_with(urls, &options);
 }
 
+/* A patient one whose grace periods last max_ttl_ms. */
+static inline rl_client *trusting_up_to(const char *urls, uint32_t trust, int64_t max_ttl_ms)
+{
+    rl_options options = options_with(SOON, 300);
+
+    options.trust = trust;
+    options.max_ttl_ms = max_ttl_ms;
+    return client_with(urls, &options);
+}
+
 /* One whose waiters do not stand in a queue, but try again and again. */
 static inline rl_client *polling(const char *urls)
 {
@@ -183,6 +203,16 @@ static inline int refused(rl_client *client, const char *name, int64_t ttl_ms, i
     if (lock)
         rl_lock_free(lock);
     return rc;
+}
+
+/* Takes and releases a lock without a pause, whatever the results, for longer than ms. */
+static inline void cycle_for(rl_client *client, const char *name, int64_t ms)
+{
+    rl_lock *lock;
+
+    for (int64_t end = ts_mono_ms() + ms; ts_mono_ms() <= end;)
+        if (rl_acquire(client, name, LONG, 0, &lock) == RL_OK)
+            (void)!rl_release(lock);
 }
 
 /* Takes a lock that is free: all that every node said is in the message if it cannot. */

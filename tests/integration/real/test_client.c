@@ -620,6 +620,7 @@ static int try_with_trust(const char *urls, uint32_t trust, int64_t wait_ms, rl_
     rl_lock *lock;
 
     options.trust = trust;
+    options.max_ttl_ms = 100 * (int64_t)LONG;
     rl_client *client = client_with(urls, &options);
     rl_request_init(&request);
     request.name = "twin";
@@ -633,7 +634,7 @@ static int try_with_trust(const char *urls, uint32_t trust, int64_t wait_ms, rl_
     return status;
 }
 
-/* A server in its grace period is not asked for the lock. Under auto, one that was new for one URL is not so for two. */
+/* A server in its grace period is not asked for the lock. */
 static void a_grace_period_does_not_hide_two_names_of_one_server(void **state)
 {
     (void)state;
@@ -644,8 +645,6 @@ static void a_grace_period_does_not_hide_two_names_of_one_server(void **state)
         uint32_t trust = i & 1 ? RL_TRUST_STRICT : RL_TRUST_AUTO;
 
         ts_command(P1, "FLUSHALL");
-        if (trust == RL_TRUST_AUTO)
-            ts_equal(try_with_trust(ts_server_url(P1), trust, 0, NULL), RL_OK);
         snprintf(urls, sizeof urls, "%s,redis://localhost:%d%s", ts_server_url(P1), ts_server_port(P1),
                  i & 4 ? ",redis://127.0.0.1:1" : "");
         ts_equal(try_with_trust(urls, trust, i & 2 ? LONG : 0, report), RL_E_UNSUPPORTED);
@@ -659,18 +658,20 @@ static void a_grace_period_does_not_hide_two_names_of_one_server(void **state)
 static void a_copied_canary_does_not_make_two_servers_one(void **state)
 {
     (void)state;
+    rl_options options = options_with(SOON, SOON);
     char urls[256], canary[200];
 
+    ts_flush(P1);
     ts_equal(try_with_trust(ts_server_url(P1), RL_TRUST_STRICT, 0, NULL), RL_BUSY);
     snprintf(canary, sizeof canary, "%s", ts_command(P1, "GET rl:redlatch-trust"));
     ts_set_px(P2, "rl:redlatch-trust", canary, 100 * (int64_t)LONG);
-    ts_command(P1, "ACL SETUSER default -info");
-    ts_command(P2, "ACL SETUSER default -info");
     snprintf(urls, sizeof urls, "%s,%s", ts_server_url(P1), ts_server_url(P2));
-    int status = try_with_trust(urls, RL_TRUST_STRICT, 0, NULL);
-    ts_command(P1, "ACL SETUSER default +info");
-    ts_command(P2, "ACL SETUSER default +info");
-    ts_equal(status, RL_BUSY);
+    options.trust = RL_TRUST_STRICT;
+    options.proxy = 1;
+    rl_client *client = client_with(urls, &options);
+    ts_equal(refused(client, "twin", LONG, 0, NULL), RL_BUSY);
+    assert_true(ts_holds(P2, "rl:redlatch-trust", canary));
+    rl_client_free(client);
 }
 
 /* A replica of another node, whether its probe key or its refusal to write comes first: both are named, with and without a fence. */
@@ -1143,6 +1144,8 @@ static void longer_structs(void **state)
     ts_equal(at, SIZE_MAX);
     big.more[23] = 0;
     big.options.prefix = "long:";
+    assert_true(ts_vouch(P1, "long:"));
+    ts_ok(P1, "CONFIG RESETSTAT");
     ts_equal(rl_client_new(ts_server_url(P1), &big.options, &client, NULL), RL_OK);
     ask.more[0] = 1;
     ts_equal(rl_acquire_with(client, &ask.request, NULL, &lock), RL_E_UNSUPPORTED);

@@ -70,6 +70,7 @@ static int run_member(int out, void *arg)
         ts_sleep_ms(20);
     rl_options options = options_with(SOON, 300);
     options.trust = RL_TRUST_DEFAULT;
+    options.max_ttl_ms = 2 * (int64_t)LONG;
     rl_client *client = client_with(ring->urls, &options);
     rl_lock *first, *second;
 

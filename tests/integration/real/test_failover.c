@@ -21,11 +21,17 @@ static rl_options strict(int64_t node_timeout_ms)
     return options;
 }
 
-static rl_client *strict_client(const char *url, int64_t node_timeout_ms)
+static rl_client *strict_up_to(const char *url, int64_t node_timeout_ms, int64_t max_ttl_ms)
 {
     rl_options options = strict(node_timeout_ms);
 
+    options.max_ttl_ms = max_ttl_ms;
     return client_with(url, &options);
+}
+
+static rl_client *strict_client(const char *url, int64_t node_timeout_ms)
+{
+    return strict_up_to(url, node_timeout_ms, 0);
 }
 
 static void vouch(const char *url)
@@ -174,7 +180,7 @@ static void t2_no_reply_counts_without_a_fresh_poll(void **state)
 {
     (void)state;
     start_service();
-    rl_client *client = strict_client(service.url, TIMEOUT);
+    rl_client *client = strict_up_to(service.url, TIMEOUT, (int64_t)LONG * 10);
     rl_lock *lock = taken(client, "held", LONG);
 
     ts_sleep_ms(SECOND);
@@ -246,7 +252,7 @@ static void t4_the_grace_period_starts_after_that_second(void **state)
 {
     (void)state;
     start_service();
-    rl_client *client = strict_client(service.url, TIMEOUT);
+    rl_client *client = strict_up_to(service.url, TIMEOUT, TTL);
     rl_lock *lock = NULL;
 
     announce(P2, 2);
@@ -507,88 +513,6 @@ static struct shard shard_at(ts_deployment *d, int i)
     return shard;
 }
 
-static void t10_new_shards_are_marked_together(ts_deployment *d)
-{
-    rl_options options = strict(SOON);
-
-    options.trust = RL_TRUST_AUTO;
-    for (int reads_first = 0; reads_first < 2; reads_first++) {
-        rl_client *client = client_with(d->url, &options);
-        ts_deployment_reset(d);
-        if (reads_first)
-            ts_equal(rl_inspect(client, "job", 3, NULL), RL_OK);
-        ts_equal(ts_dbsize(d->members[0].server) + ts_dbsize(d->members[1].server) + ts_dbsize(d->members[2].server), 0);
-        ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
-        rl_client_free(client);
-        for (int i = 0; i < 3; i++)
-            ts_check(ts_wait_present(d->members[i].server, shard_at(d, i).canary, SOON), "shard %d has no canary", i);
-    }
-}
-
-/* The last shard is late for the first acquisition: with all its answers, or only with those to polls. The second kind is
- * repeated: on a busy machine, about one round in eight reads the shard again in any case, and so cannot show an old reading. */
-static void t10_a_late_shard_causes_no_grace_period(ts_deployment *d)
-{
-    rl_options options = strict(300);
-    ts_server *late = d->members[2].server;
-
-    options.trust = RL_TRUST_AUTO;
-    for (int round = 0; round < 5; round++) {
-        bool only_polls = round > 0;
-        rl_client *client = client_with(d->url, &options);
-        ts_deployment_reset(d);
-        if (only_polls) {
-            ts_command(late, "ACL SETUSER default -cluster");
-            for (int64_t end = ts_mono_ms() + SOON; rl_inspect(client, "{b}", 3, NULL) != RL_OK;)
-                ts_check(!ts_is_past(end), "no answer from the first shard");
-        } else {
-            ts_server_pause(late);
-        }
-        ts_equal(refused(client, "{b}", LONG, 0, NULL), RL_E_NO_QUORUM);
-        if (only_polls) {
-            ts_sleep_ms(300); /* the readings that showed no canary are older than the node timeout */
-            ts_command(d->members[1].server, "CONFIG RESETSTAT");
-            ts_command(late, "ACL SETUSER default +@all");
-        } else {
-            ts_server_resume(late);
-        }
-        for (int i = 0; i < 3; i++) {
-            rl_lock *lock = NULL;
-            ts_equal(take(client, shard_at(d, i).name, 100L * LONG, SOON, NULL, &lock), RL_OK);
-            rl_lock_free(lock);
-        }
-        /* The clock is read for the new reading, for the mark, and behind the lock. */
-        ts_check(!only_polls || ts_calls(d->members[1].server, "time") >= 3, "a shard was marked by an old reading");
-        rl_client_free(client);
-    }
-    ts_deployment_reset(d);
-}
-
-/* The holder has only ever talked to one shard. */
-static void r2_a_wrong_mark_is_revoked_on_every_shard(ts_deployment *d)
-{
-    rl_options options = strict(SOON);
-
-    options.trust = RL_TRUST_AUTO;
-    rl_client *holder = client_with(d->url, &options), *newcomer = client_with(d->url, &options);
-    rl_lock *lock = taken(holder, "job", LONG);
-    for (int i = 0; i < 3; i++)
-        ts_command(d->members[i].server, "FLUSHALL");
-    ts_equal(rl_release(taken(newcomer, "other", LONG)), RL_OK);
-    rl_client_free(newcomer);
-    ts_equal(rl_extend(lock, LONG, NULL), RL_LOST);
-    for (int i = 0; i < 3; i++) {
-        struct shard shard = shard_at(d, i);
-        ts_check(ts_wait_present(shard.server, shard.canary, SOON), "shard %d has no canary", i);
-        for (int64_t end = ts_mono_ms() + SOON; !strstr(ts_command(shard.server, "GET %s", shard.canary), ":0+"); ts_sleep_ms(5)) {
-            ts_check(!ts_is_past(end), "shard %d is still marked new", i);
-            ts_equal(refused(holder, "job", LONG, 0, NULL), RL_BUSY); /* the client does I/O only inside calls */
-        }
-    }
-    rl_lock_free(lock);
-    rl_client_free(holder);
-}
-
 static void t3_a_shard_does_not_confirm_itself(ts_deployment *d)
 {
     struct shard shard = shard_at(d, 0);
@@ -668,9 +592,6 @@ static void cluster_rules(void **state)
     ts_deployment *d = ts_cluster_start(&(ts_deployment_options){0});
 
     (void)state;
-    t10_new_shards_are_marked_together(d);
-    t10_a_late_shard_causes_no_grace_period(d);
-    r2_a_wrong_mark_is_revoked_on_every_shard(d);
     t3_a_shard_does_not_confirm_itself(d);
     t11_a_fresh_reading_is_copied(d);
     t11_an_old_reading_is_not(d);

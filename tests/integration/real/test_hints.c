@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_hints.c - the hint for each error text of Redis 6 to 8 and Valkey, and for failures without a text. */
+#include "eviction.h"
 #include "hostile.h"
-#include "real.h"
 
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -138,26 +138,31 @@ static void a_lack_of_descriptors_is_not_blamed_on_the_url(void **state)
     ts_server_stop(server);
 }
 
-static void only_a_vanished_canary_suggests_eviction(void **state)
+static void only_a_count_of_evictions_suggests_eviction(void **state)
 {
-    ts_server *server = ts_server_start(NULL);
-    rl_options options = options_with(SOON, SOON);
+    ts_server *server = ts_server_start((const char *const[]){EVICTING_ARGS, NULL});
+    rl_client *client = trusting_up_to(ts_server_url(server), RL_TRUST_DEFAULT, 0);
     rl_report *report = new_report();
 
     (void)state;
-    options.trust = RL_TRUST_AUTO;
-    rl_client *client = client_with(ts_server_url(server), &options);
     ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
-    ts_del(server, "rl:redlatch-trust");
-    for (int i = 0; i < 2; i++) { /* The first call finds the loss, and the second its grace period. */
-        ts_equal(refused(client, "job", LONG, 0, report), RL_BUSY);
-        ts_equal(said(report, 0).hint, RL_HINT_EVICTION);
+    for (int evicts = 0; evicts < 2; evicts++) {
+        if (evicts) {
+            ts_equal(rl_client_vouch(client, NULL), RL_OK);
+            evict(server, NULL);
+        } else {
+            ts_del(server, "rl:redlatch-trust");
+        }
+        for (int i = 0; i < 2; i++) { /* The first call finds the loss, and the second its grace period. */
+            ts_equal(refused(client, "job", LONG, 0, report), RL_BUSY);
+            ts_equal(said(report, 0).hint, evicts ? RL_HINT_EVICTION : RL_HINT_GRACE_PERIOD);
+        }
     }
     assert_non_null(strstr(rl_strhint(RL_HINT_EVICTION), "noeviction, also on replicas and in config files"));
     ts_server_restart(server);
     ts_equal(rl_client_check(client, NULL), RL_OK);
     ts_equal(refused(client, "job", LONG, 0, report), RL_BUSY);
-    ts_equal(said(report, 0).hint, RL_HINT_NONE);
+    ts_equal(said(report, 0).hint, RL_HINT_GRACE_PERIOD);
     rl_report_free(report);
     rl_client_free(client);
     ts_server_stop(server);
@@ -170,7 +175,7 @@ int main(void)
         REAL_TEST(a_dead_backend_is_not_blamed_on_tls),
         REAL_TEST(a_forbidden_socket_is_not_blamed_on_its_path),
         REAL_TEST(a_lack_of_descriptors_is_not_blamed_on_the_url),
-        REAL_TEST(only_a_vanished_canary_suggests_eviction),
+        REAL_TEST(only_a_count_of_evictions_suggests_eviction),
     };
 
     ts_need_server();

@@ -29,35 +29,24 @@ static bool is_readable(int fd)
     return poll(&waits, 1, 0) == 1;
 }
 
-/* Without max_ttl_ms, a grace period for the shorter ttl would end within the longer lease (D8). */
+/* A grace period of the other client would end within the longer lease (G6). */
 static void mixed_ttls_are_counted_and_logged_once(void **state)
 {
-    rl_options options;
     (void)state;
-
-    rl_options_init(&options);
-    options.node_timeout_ms = 10000;
     for (int safe = 0; safe < 2; safe++) {
-        rl_client *holder, *other;
+        rl_client *holder = trusting_up_to(p.urls, RL_TRUST_DEFAULT, 2L * LONG);
+        rl_client *other = trusting_up_to(p.urls, RL_TRUST_DEFAULT, safe ? 2L * LONG : 0);
 
-        options.max_ttl_ms = safe ? 4L * LONG : 0;
-        ts_equal(rl_client_new(p.urls, &options, &holder, NULL), RL_OK);
-        ts_equal(rl_client_new(p.urls, &options, &other, NULL), RL_OK);
-        ts_equal(rl_client_log(holder, 10, RL_LOG_MIXED_TTLS), RL_OK);
-        rl_lock *lock = taken(holder, "mixed", LONG), *shorter = taken(holder, "shorter", LONG);
-        ts_equal(rl_extend(lock, LONG, NULL), RL_OK);
-        ts_equal(rl_extend(shorter, LONG / 2, NULL), RL_OK);
-        ts_equal(refused(other, "mixed", LONG, 300, NULL), RL_BUSY);
-        ts_equal(stats_of(holder).mixed_ttls + stats_of(other).mixed_ttls, 0);
-
-        ts_equal(rl_extend(lock, 2L * LONG, NULL), RL_OK);
-        ts_equal(rl_extend(lock, 3L * LONG, NULL), RL_OK);
-        ts_equal(refused(other, "mixed", LONG, 300, NULL), RL_BUSY);
-        ts_equal(stats_of(holder).mixed_ttls, safe ? 0 : 2);
-        ts_equal(stats_of(other).mixed_ttls > 0, !safe);
+        ts_equal(rl_client_log(other, 10, RL_LOG_MIXED_TTLS), RL_OK);
+        rl_lock *lock = taken(holder, "mixed", 2L * LONG), *shorter = taken(holder, "shorter", LONG);
+        ts_equal(refused(other, "shorter", LONG, 300, NULL), RL_BUSY);
+        for (int i = 0; i < 2; i++)
+            ts_equal(refused(other, "mixed", LONG, safe ? 300 : LONG, NULL), safe ? RL_BUSY : RL_E_UNSUPPORTED);
+        ts_equal(stats_of(holder).mixed_ttls, 0);
+        ts_equal(stats_of(other).mixed_ttls, safe ? 0 : 2);
         if (!safe)
-            ts_check(strcmp(next(holder, RL_LOG_MIXED_TTLS).name, "mixed") == 0, "another name");
-        nothing_more(holder);
+            ts_check(strcmp(next(other, RL_LOG_MIXED_TTLS).name, "mixed") == 0, "another name");
+        nothing_more(other);
         ts_equal(rl_release(lock), RL_OK);
         ts_equal(rl_release(shorter), RL_OK);
         rl_client_free(holder);

@@ -131,12 +131,18 @@ static int end(void **state)
 
 #define PROXY_TEST(fn) cmocka_unit_test_prestate_setup_teardown(fn, begin, end, (void *)(uintptr_t) #fn)
 
-static rl_client *client_through(void)
+static rl_client *client_up_to(int64_t max_ttl_ms)
 {
     rl_options options = options_with(SOON, 300);
     options.proxy = proxy->plain;
     options.trust = RL_TRUST_DEFAULT;
+    options.max_ttl_ms = max_ttl_ms;
     return client_with(urls, &options);
+}
+
+static rl_client *client_through(void)
+{
+    return client_up_to(0);
 }
 
 /* ---- Locks ---------------------------------------------------------------------------------------------------------------------- */
@@ -225,9 +231,9 @@ static void one_at_a_time(void **state)
 /* What was sent and not answered is cleaned up by the next connection, though it cannot name the one that broke. */
 static void a_server_restarts(void **state)
 {
-    rl_client *client = client_through();
+    rl_client *client = client_up_to(2000);
     (void)state;
-    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    ts_equal(rl_release(taken(client, "job", 2000)), RL_OK);
     for (int i = 0; i < 3; i++)
         ts_server_restart(p.at[i]);
     rl_lock *lock = NULL;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_restarts.c - rules R1 to R11 and T12 of docs/protocol.md on real servers. Orders of events are in unit/test_restarts.c. */
+#include "answers.h"
 #include "real.h"
 
 #define CANARY "rl:redlatch-trust"
@@ -33,21 +34,37 @@ static void restart_empty(ts_server *server)
     ts_server_restart(server);
 }
 
-static void a_holder_that_was_overtaken_is_told(void **state)
+/* The canary with which a client of version 1 declares an empty server new, and takes locks there at once. */
+static void mark_new(ts_server *server)
 {
+    char run_id[41];
+
+    snprintf(run_id, sizeof run_id, "%s", ts_info(server, "run_id"));
+    ts_ok(server, "SET " CANARY " v1:fedcba9876543210:%s:1+%lld", run_id,
+          (long long)ts_info_int(server, "server_time_usec") / 1000);
+}
+
+/* R1, R12: a vouch or a mark lets another client have the lock in between, so the holder must not write it back. */
+static void a_holder_that_may_have_been_overtaken_is_told(void **state)
+{
+    enum { MARKED = 1, RESTARTED = 2, EXTENDS = 4, CASES = 8 };
     (void)state;
-    for (int extends = 0; extends < 2; extends++) {
-        ts_command(P1, "FLUSHALL");
-        rl_client *client = trusting(ts_server_url(P1), RL_TRUST_AUTO);
+
+    for (int i = 0; i < CASES; i++) {
+        make_fresh(P1);
+        rl_client *client = trusting(ts_server_url(P1), RL_TRUST_DEFAULT);
         rl_lock *lock = taken(client, "job", LONG);
-        restart_empty(P1);
-        ts_equal(new_client_tries(ts_server_url(P1), RL_TRUST_AUTO, "job"), RL_OK);
-        if (extends)
+        (i & RESTARTED ? restart_empty : ts_flush)(P1);
+        if (i & MARKED)
+            mark_new(P1);
+        else
+            assert_true(ts_vouch(P1, "rl:"));
+        if (i & EXTENDS)
             ts_equal(rl_extend(lock, LONG, NULL), RL_LOST);
         ts_equal(rl_release(lock), RL_LOST);
         rl_client_free(client);
-        ts_check(strstr(ts_command(P1, "GET " CANARY), ":0+"), "the mark was not revoked");
-        ts_equal(new_client_tries(ts_server_url(P1), RL_TRUST_AUTO, "another"), RL_BUSY);
+        ts_check(ts_wait_released(P1, "rl:job", SOON), "case %d: the lock was written back", i);
+        ts_equal(new_client_tries(ts_server_url(P1), RL_TRUST_DEFAULT, "another"), i & MARKED ? RL_BUSY : RL_OK);
     }
 }
 
@@ -63,9 +80,9 @@ static void a_resting_holder_notices_a_restart(void **state)
     (void)state;
 
     for (request.renew = 0; request.renew < 2; request.renew++) {
-        rl_client *client = trusting(ts_server_url(P1), RL_TRUST_AUTO);
+        rl_client *client = trusting_up_to(ts_server_url(P1), RL_TRUST_AUTO, VERY_LONG);
         rl_lock *lock;
-        ts_command(P1, "FLUSHALL");
+        make_fresh(P1);
         ts_equal(rl_acquire_with(client, &request, NULL, &lock), RL_OK);
         for (int round = 0; round < 2; round++) {
             restart_empty(P1);
@@ -90,14 +107,7 @@ static void only_a_check_records_a_loss(void **state)
     uint64_t cursor = 0;
     (void)state;
 
-    warm_up(client);
-    ts_equal(ts_dbsize(P1) + ts_dbsize(P2) + ts_dbsize(P3), 0);
-    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
-    warm_up(client);
-    rl_client_free(client);
-    ts_command(P1, "FLUSHALL");
-
-    client = trusting(p.urls, RL_TRUST_AUTO);
+    ts_flush(P1);
     ts_equal(rl_inspect(client, "job", 3, report), RL_OK);
     check_said(report, 0, RL_NODE_ABSENT, "grace period");
     ts_equal(said(report, 0).grace_elapsed_ms, 1);
@@ -105,7 +115,7 @@ static void only_a_check_records_a_loss(void **state)
     ts_equal(rl_find_locks(client, 0, "*", &cursor, ignore_name, NULL, NULL), RL_OK);
     ts_equal(ts_dbsize(P1), 0);
     ts_equal(rl_client_check(client, report), RL_OK);
-    check_said(report, 0, RL_NODE_YES, "a grace period of its ttl");
+    check_said(report, 0, RL_NODE_YES, "its grace period ends in");
     ts_check(ts_exists(P1, CANARY), "the check has started no grace period");
     rl_client_free(client);
     rl_report_free(report);
@@ -116,31 +126,36 @@ static bool has_run_for_a_second(void *server)
     return ts_info_int(server, "uptime_in_seconds") >= 1;
 }
 
+/* R3: a client with the option `proxy` writes no ids. The canary keeps its age only if the server cannot have lost data since. */
 static void missing_ids_are_added(void **state)
 {
     enum { UNTOUCHED, RESTARTED, WAS_REPLICA, CASES };
     static const char *const args[] = {"--user", "app", "on", ">pw", "~*", "&*", "+@all", "-info", NULL};
+    rl_options options = options_with(SOON, 300);
     ts_servers servers;
     char url[64];
     (void)state;
 
-    ts_servers_start(&servers, CASES, args);
+    options.trust = RL_TRUST_AUTO;
+    options.proxy = 1;
+    ts_servers_start_with(&servers, CASES, &(ts_server_options){.args = args, .unvouched = true});
     for (int i = 0; i < CASES; i++) {
         ts_server *server = servers.at[i];
         ts_check(ts_eventually(SOON, has_run_for_a_second, server), "its uptime stands still");
         snprintf(url, sizeof url, "redis://app:pw@127.0.0.1:%d", ts_server_port(server));
-        rl_client *app = trusting(url, RL_TRUST_AUTO);
-        ts_equal(rl_release(taken(app, "job", LONG)), RL_OK);
+        rl_client *app = client_with(url, &options);
+        ts_equal(rl_client_check(app, NULL), RL_OK);
         char *before = ts_get(server, CANARY);
+        ts_sleep_ms(2); /* A new canary then has another time of birth. */
         if (i == RESTARTED) {
             ts_save(server);
             ts_server_restart(server);
         } else if (i == WAS_REPLICA) {
-            ts_command(server, "REPLICAOF 127.0.0.1 1");
+            make_replica_of_nobody(server);
             ts_command(server, "REPLICAOF NO ONE");
         }
-        ts_equal(new_client_tries(ts_server_url(server), RL_TRUST_AUTO, "job"), i == UNTOUCHED ? RL_OK : RL_BUSY);
-        ts_equal(refused(app, "job", LONG, 0, NULL), i == UNTOUCHED ? RL_OK : RL_BUSY);
+        ts_equal(new_client_tries(ts_server_url(server), RL_TRUST_AUTO, "job"), RL_BUSY);
+        ts_equal(refused(app, "job", LONG, 0, NULL), RL_BUSY);
         char *after = ts_get(server, CANARY);
         ts_check(strstr(after, ts_info(server, "run_id")), "%s does not name the run", after);
         ts_equal(strcmp(strrchr(before, ':'), strrchr(after, ':')) == 0, i == UNTOUCHED);
@@ -154,15 +169,32 @@ static void missing_ids_are_added(void **state)
 static void a_small_step_blocks_nothing(void **state)
 {
     ts_server *server = ts_server_start_with(&(ts_server_options){.own_clock = true});
-    rl_client *client = trusting(ts_server_url(server), RL_TRUST_AUTO);
+    rl_client *client = trusting_up_to(ts_server_url(server), RL_TRUST_AUTO, VERY_LONG);
     (void)state;
 
-    ts_equal(rl_release(taken(client, "job", LONG)), RL_OK);
+    ts_equal(rl_release(taken(client, "job", VERY_LONG)), RL_OK);
     ts_server_step(server, 2000);
     ts_equal(rl_release(taken(client, "job", VERY_LONG)), RL_OK); /* half its allowance is 3 s */
     ts_equal(refused(client, "job", LONG, 0, NULL), RL_BUSY);
     rl_client_free(client);
     ts_server_stop(server);
+}
+
+/* R6: a newcomer has no earlier reading of the clock, so it learns of the step only from the canary. */
+static void a_large_step_is_recorded_by_default(void **state)
+{
+    ts_server *server = ts_server_start_with(&(ts_server_options){.own_clock = true});
+    rl_client *client = trusting(ts_server_url(server), RL_TRUST_DEFAULT);
+    rl_lock *held = taken(client, "job", LONG);
+    (void)state;
+
+    ts_server_step(server, 2L * LONG);
+    ts_equal(refused(client, "other", LONG, 0, NULL), RL_BUSY);
+    ts_await_answers(client);
+    assert_false(ts_exists(server, "rl:job"));
+    ts_equal(new_client_tries(ts_server_url(server), RL_TRUST_DEFAULT, "job"), RL_BUSY);
+    rl_lock_free(held);
+    rl_client_free(client);
 }
 
 /* Well-formed but far ahead, and as Envoy sends it. Both stand still, which would look like steps. */
@@ -199,7 +231,7 @@ static void steps_are_detected_without_plain_time(void **state)
     for (size_t i = 0; i < sizeof times / sizeof *times; i++) {
         ts_proxy *proxy = ts_proxy_to(server);
         ts_proxy_answer(proxy, "TIME", times[i][0] == '-' ? 1 : -1, times[i]);
-        ts_command(server, "FLUSHALL");
+        make_fresh(server);
         rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO);
         rl_lock *held = taken(client, "job", LONG);
         ts_equal(rl_release(taken(client, "other", LONG)), RL_OK);
@@ -218,21 +250,19 @@ static void time_is_refused_in_scripts(void **state)
     static const char *const args[] = {"--rename-command", "TIME", "", NULL};
     ts_server *server = ts_server_start(args);
     ts_proxy *proxy = ts_proxy_to(server);
-    rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO), *strict = trusting(ts_proxy_url(proxy), RL_TRUST_STRICT);
+    rl_client *client = trusting(ts_proxy_url(proxy), RL_TRUST_AUTO), *all = patient(ts_proxy_url(proxy));
     rl_report *report = new_report();
     (void)state;
 
     ts_proxy_answer(proxy, "TIME", -1, "*2\r\n$10\r\n1800000000\r\n$1\r\n0\r\n");
-    ts_equal(rl_client_check(client, report), RL_OK);
-    check_said(report, 0, RL_NODE_YES,
-               "waiters poll: no TIME; cannot tell if the server forgets locks: TIME is refused in scripts");
+    ts_equal(rl_client_check(client, report), RL_E_AUTH);
+    check_said(report, 0, RL_NODE_ERROR, "TIME is refused in scripts");
+    ts_equal(refused(client, "other", LONG, 0, NULL), RL_E_AUTH);
     ts_set_px(server, "rl:job", foreign, 100);
-    ts_equal(refused(client, "job", LONG, SOON, NULL), RL_OK);
-    ts_equal(refused(strict, "other", LONG, 0, NULL), RL_E_AUTH);
-    ts_equal(rl_client_check(strict, NULL), RL_E_AUTH);
+    ts_equal(refused(all, "job", LONG, SOON, NULL), RL_OK); /* Its waiter polls. */
     rl_report_free(report);
     rl_client_free(client);
-    rl_client_free(strict);
+    rl_client_free(all);
     ts_proxy_stop(proxy);
     ts_server_stop(server);
 }
@@ -244,13 +274,13 @@ static void a_replica_says_readonly(void **state)
     (void)state;
 
     for (int canary = 0; canary < 3; canary++) {
-        ts_server *server = ts_server_start(NULL);
+        ts_server *server = ts_server_start_with(&(ts_server_options){.unvouched = true});
         rl_client *client = trusting(ts_server_url(server), RL_TRUST_AUTO);
         if (canary == 1)
             ts_command(server, "SET " CANARY " v1:0123456789abcdef:another:0");
         if (canary == 2)
             ts_equal(new_client_tries(ts_server_url(server), RL_TRUST_STRICT, "job"), RL_BUSY);
-        ts_command(server, "REPLICAOF 127.0.0.1 1");
+        make_replica_of_nobody(server);
         for (int i = 0; i < 40; i++) {
             ts_equal(refused(client, "job", LONG, 0, report), RL_E_NO_QUORUM);
             check_said(report, 0, RL_NODE_ERROR, "READONLY");
@@ -311,6 +341,8 @@ static void the_deadline_does_not_change_the_result(void **state)
 
     options.trust = RL_TRUST_STRICT;
     options.retry_max_ms = 20;
+    options.max_ttl_ms = VERY_LONG;
+    ts_flush(P1);
     rl_client *client = client_with(ts_proxy_url(proxy), &options);
     ts_proxy_delay(proxy, TS_DOWN, 15);
     check_short_waits(client, RL_BUSY, rl_stroutcome(RL_NODE_GRACE));
@@ -371,11 +403,12 @@ static void a_cluster_gets_no_direct_hand_over(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(a_holder_that_was_overtaken_is_told),
+        REAL_TEST(a_holder_that_may_have_been_overtaken_is_told),
         REAL_TEST(a_resting_holder_notices_a_restart),
         REAL_TEST(only_a_check_records_a_loss),
         REAL_TEST(missing_ids_are_added),
         REAL_TEST(a_small_step_blocks_nothing),
+        REAL_TEST(a_large_step_is_recorded_by_default),
         REAL_TEST(a_proxys_time_is_not_believed),
         REAL_TEST(steps_are_detected_without_plain_time),
         REAL_TEST(time_is_refused_in_scripts),

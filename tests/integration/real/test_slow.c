@@ -22,12 +22,12 @@ static void a_wait_succeeds_and_bounded_calls_say_why_not(void **state)
     (void)state;
     ts_proxy_delay(proxy, TS_DOWN, DELAY_MS);
     ts_equal(rl_client_new(ts_proxy_url(proxy), NULL, &client, NULL), RL_OK);
-    ts_equal(rl_acquire(client, "try", 60000, 0, &other), RL_E_NO_QUORUM);
+    ts_equal(rl_acquire(client, "try", LONG, 0, &other), RL_E_NO_QUORUM);
     check_says_slow();
-    ts_equal(rl_acquire(client, "job", 60000, 60000, &lock), RL_OK);
-    ts_check(rl_lock_remaining_ms(lock) <= 60000 - 600 - DELAY_MS, "the lease does not count from sending");
+    ts_equal(rl_acquire(client, "job", LONG, 60000, &lock), RL_OK);
+    ts_check(rl_lock_remaining_ms(lock) <= LONG - LONG / 100 - DELAY_MS, "the lease does not count from sending");
     ts_proxy_delay(proxy, TS_DOWN, 60000); /* However long this process is held up, the reply comes too late. */
-    ts_equal(rl_extend(lock, 60000, NULL), RL_E_NO_QUORUM);
+    ts_equal(rl_extend(lock, LONG, NULL), RL_E_NO_QUORUM);
     check_says_slow();
     ts_equal(rl_release(lock), RL_E_NO_QUORUM);
     check_says_slow();

@@ -801,9 +801,10 @@ static void servers_that_forget_give_nothing_away(void **state)
         options.queue = RL_QUEUE_ON;
         options.reserve_ms = LONG;
         options.trust = trust;
+        make_fresh(P1);
         rl_client *client = client_with(ts_server_url(P1), &options);
         rl_lock *lock = NULL;
-        ts_equal(rl_acquire(client, "wait", 2000, LONG, &lock), RL_OK); /* no grace is left */
+        ts_equal(rl_acquire(client, "wait", 2000, LONG, &lock), RL_OK);
         waiter_start(&waiter, client, "wait", 2000, LONG);
         await_standing(1);
         ts_command(P1, "SET rl:redlatch-trust another");
@@ -814,7 +815,6 @@ static void servers_that_forget_give_nothing_away(void **state)
         ts_equal(waiter_join(&waiter), RL_CANCELED);
         rl_client_free(client);
     }
-    ts_command(P1, "DEL rl:redlatch-trust");
 }
 
 /* D2: a lock that was given in a grace period does not count when the word comes after its end. Meanwhile the server forgets once more, and the
@@ -832,13 +832,14 @@ static void a_word_outlasts_the_grace(void **state)
     options.reserve_ms = LONG;
     rl_client *unaware = client_with(ts_server_url(P1), &options); /* stands for one that has not read the canary yet */
     options.trust = RL_TRUST_AUTO;
+    options.max_ttl_ms = TTL;
     rl_client *holder = client_with(ts_server_url(P1), &options), *client = client_with(ts_proxy_url(proxy), &options);
     warm_up(client);
     ts_equal(rl_acquire(holder, "wait", TTL, LONG, &held), RL_OK);
     waiter_start(&waiter, client, "wait", TTL, LONG);
     (void)ts_wait_present(P1, "{rl:wait}:queue", TTL);
     ts_command(P1, "FLUSHALL");
-    ts_equal(refused(holder, "notices", LONG, 0, NULL), RL_BUSY);
+    ts_equal(refused(holder, "notices", TTL, 0, NULL), RL_BUSY);
     ts_equal(rl_acquire(unaware, "wait", LONG, LONG, &stray), RL_OK);
     (void)ts_wait_present(P1, "{rl:wait}:queue", TTL); /* by its next look */
     ts_sleep_ms(20);                                   /* from which it learns the new canary */
@@ -889,7 +890,7 @@ static void check_queues_after_flush(int flushed)
     rl_lock_free(before);
     rl_client_free(client);
     for (int j = 0; j < 3; j++)
-        ts_command(p.at[j], "FLUSHALL");
+        make_fresh(p.at[j]);
 }
 
 /* One of the three is where queues are kept otherwise (S4.13). */

@@ -15,8 +15,8 @@ static int source_port(const ts_deployment *d, int i)
 static int start_stray(bool cluster)
 {
     if (cluster) {
-        ts_deployment *other = ts_cluster_start(&(ts_deployment_options){.shards = 1});
-        ts_command(first_primary(other), "CLUSTER RESET");
+        ts_deployment *other = ts_cluster_start(&(ts_deployment_options){.shards = 1, .unvouched = true});
+        ts_ok(first_primary(other), "CLUSTER RESET");
         return source_port(other, 0);
     }
     ts_deployment *other = ts_sentinel_start(&(ts_deployment_options){.sentinels = 1});
@@ -144,7 +144,7 @@ static void the_map_leads_through_nat(bool cluster)
     ts_check(try_with_map(d->url, map_of(d, d->members[0].own_port), "{a}x", text) == RL_OK, "%s", text);
 }
 
-/* The wrong server would grant the lock, since it is new and serves every slot. */
+/* The wrong server would grant the lock, since it is vouched for and serves every slot. */
 static void a_wrong_map_grants_nothing(bool cluster)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
@@ -180,12 +180,6 @@ static void another_server_at_the_announced_address_is_left(bool cluster)
     rl_client_free(client);
 }
 
-static bool has_placeholder(ts_server *server)
-{
-    ts_command(server, "SELECT 2");
-    return ts_dbsize(server) > 0;
-}
-
 static void a_database_is_selected(bool cluster)
 {
     ts_server *probe = ts_server_start(NULL);
@@ -202,18 +196,13 @@ static void a_database_is_selected(bool cluster)
     rl_options options = strict_options(SOON);
     options.trust = RL_TRUST_AUTO;
     snprintf(url, sizeof url, "%s/2", d->url);
+    vouch_for(url, NULL);
     rl_client *client = client_with(url, &options);
     rl_lock *lock = must_acquire(client, "{b}x", LONG);
     assert_false(ts_exists(first_primary(d), "rl:{b}x"));
     ts_command(first_primary(d), "SELECT 2");
     assert_true(ts_exists(first_primary(d), "rl:{b}x"));
     ts_equal(rl_release(lock), RL_OK);
-    rl_client_free(client);
-
-    options.node_timeout_ms = 500; /* A client writes no placeholder for so long after a canary was marked new (T13). */
-    client = client_with(url, &options);
-    ts_command(d->members[2].server, "FLUSHALL");
-    WAIT_UNTIL((cycle(client, "{b}x", LONG), has_placeholder(d->members[2].server)));
     rl_client_free(client);
 }
 

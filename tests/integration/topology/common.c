@@ -72,10 +72,16 @@ rl_options strict_options(int64_t node_timeout_ms)
     return options;
 }
 
-rl_client *strict_client(const char *url, int64_t node_timeout_ms)
+rl_client *strict_up_to(const char *url, int64_t node_timeout_ms, int64_t max_ttl_ms)
 {
     rl_options options = strict_options(node_timeout_ms);
+    options.max_ttl_ms = max_ttl_ms;
     return client_with(url, &options);
+}
+
+rl_client *strict_client(const char *url, int64_t node_timeout_ms)
+{
+    return strict_up_to(url, node_timeout_ms, 0);
 }
 
 void vouch_for(const char *url, const char *prefix)

@@ -21,7 +21,7 @@ struct topology_case {
 #function, (function), (flags)                                                                                             \
     }
 extern const struct topology_case failover_cases[], poll_cases[], resharding_cases[], feature_cases[], resource_cases[],
-    fixture_cases[], sharing_cases[], placeholder_cases[], access_cases[], large_cluster_cases[], sentinel_cases[], address_cases[];
+    fixture_cases[], sharing_cases[], default_cases[], access_cases[], large_cluster_cases[], sentinel_cases[], address_cases[];
 
 /* For what has to happen, however busy the machine is. */
 enum { PATIENCE_MS = 40000 };
@@ -44,7 +44,8 @@ ts_server *depose_first_primary(ts_deployment *d);
 /* Strict trust and fencing tokens. */
 rl_options strict_options(int64_t node_timeout_ms);
 rl_client *strict_client(const char *url, int64_t node_timeout_ms);
-void vouch_for(const char *url, const char *prefix); /* prefix: NULL for the default */
+rl_client *strict_up_to(const char *url, int64_t node_timeout_ms, int64_t max_ttl_ms); /* Its grace periods last so long. */
+void vouch_for(const char *url, const char *prefix);                                   /* prefix: NULL for the default */
 
 rl_request request_for(const char *name, int64_t ttl_ms, int64_t wait_ms);
 /* These wait as long as it takes, and fail the test with the report otherwise. */

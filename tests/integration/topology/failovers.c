@@ -36,6 +36,7 @@ struct pair {
 static rl_client *client_of(const struct pair *pair)
 {
     rl_options options = strict_options(NODE_TIMEOUT_MS);
+    options.max_ttl_ms = pair->kind == CONTROL ? 0 : pair->ttl_ms;
     options.prefix = pair->prefix;
     options.trust = pair->kind == CONTROL ? RL_TRUST_ALL : RL_TRUST_STRICT;
     return client_with(pair->kind == CONTROL ? pair->d->members[pair->primary].url : pair->d->url, &options);

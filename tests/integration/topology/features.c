@@ -85,7 +85,7 @@ static int use_in_child(int out, void *arg)
     return 0;
 }
 
-/* Uses the default trust on new servers, so no call waits. */
+/* Uses the default trust on servers that are vouched for, so no call waits. */
 static void blocking_api(ts_deployment *d)
 {
     rl_options options = strict_options(SOON);
@@ -107,6 +107,7 @@ static void async_queue(ts_deployment *d)
 {
     enum { WAITERS = 3 };
     rl_options options = strict_options(SOON);
+    options.max_ttl_ms = 600000;
     options.check_ms = 600000;
     struct loop loop;
     struct call calls[WAITERS] = {0};
@@ -222,14 +223,14 @@ static void check_holder_and_waiter(bool cluster, bool by_move)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = !by_move});
     vouch_for(d->url, NULL);
-    rl_client *holder = strict_client(d->url, 1000);
+    rl_client *holder = strict_up_to(d->url, 1000, RENEWED_TTL_MS);
     rl_lock *lock = must_acquire_renewed(holder, "{b}held", RENEWED_TTL_MS), *several = NULL;
     rl_request request = request_for("", RENEWED_TTL_MS, PATIENCE_MS);
     request.renew = 1;
     ts_equal(rl_acquire_all(holder, (const char *const[]){"{b}1", "{b}2"}, NULL, 2, &request, NULL, &several), RL_OK);
     static struct waiter waiter;
     pthread_t thread;
-    waiter.client = strict_client(d->url, 1000);
+    waiter.client = strict_up_to(d->url, 1000, RENEWED_TTL_MS);
     ts_equal(pthread_create(&thread, NULL, wait_for_lock, &waiter), 0);
     WAIT_UNTIL(ts_exists(first_primary(d), "rl:redlatch-queue:{b}held"));
 
@@ -322,7 +323,7 @@ static void check_leader(bool cluster, bool by_move)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = !by_move});
     vouch_for(d->url, NULL);
-    rl_client *clients[] = {strict_client(d->url, 1000), strict_client(d->url, 1000)};
+    rl_client *clients[] = {strict_up_to(d->url, 1000, LEADER_LEASE_MS), strict_up_to(d->url, 1000, LEADER_LEASE_MS)};
     rl_election *leader = new_candidate(clients[0]), *follower = new_candidate(clients[1]);
     WAIT_UNTIL(has_event(leader, RL_ELECTION_LEADING));
     WAIT_UNTIL(has_event(follower, RL_ELECTION_LEADER_SEEN));
@@ -368,7 +369,7 @@ static void check_pending_release(bool cluster, bool by_move)
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = !by_move, .routed = true});
     vouch_for(d->url, NULL);
     connect_from_far(true, true);
-    rl_client *client = strict_client(d->url, 400);
+    rl_client *client = strict_up_to(d->url, 400, 600000);
     rl_lock *lock = must_acquire(client, "{b}x", 600000);
     ts_cut(d, TS_FAR_CLIENTS, ts_host(d, first_primary(d)));
     ts_equal(rl_release(lock), RL_E_NO_QUORUM);
@@ -463,7 +464,7 @@ static void restart_beside_many_locks(bool cluster)
     static rl_lock *locks[MANY + 1];
     char name[32], key[40];
     vouch_for(d->url, NULL);
-    rl_client *client = strict_client(d->url, SOON);
+    rl_client *client = strict_up_to(d->url, SOON, 2 * (int64_t)TTL_MS);
     for (int i = 0; i < MANY; i++) {
         snprintf(name, sizeof name, "{b}%d", i);
         locks[i] = must_acquire_renewed(client, name, TTL_MS);

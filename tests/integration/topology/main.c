@@ -121,7 +121,7 @@ static bool is_wanted(const char *name)
 static int select_cases(struct selected *ret_cases)
 {
     const struct topology_case *const lists[] = {failover_cases, poll_cases,          resharding_cases, feature_cases,
-                                                 resource_cases, fixture_cases,       sharing_cases,    placeholder_cases,
+                                                 resource_cases, fixture_cases,       sharing_cases,    default_cases,
                                                  access_cases,   large_cluster_cases, sentinel_cases,   address_cases};
     int count = 0;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {

@@ -174,7 +174,7 @@ static void extension_in_the_first_second(bool cluster)
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1, .routed = true});
     ts_server *old = first_primary(d);
     vouch_for(d->url, NULL);
-    rl_client *holder = strict_client(d->url, 250), *late = strict_client(d->url, 500);
+    rl_client *holder = strict_up_to(d->url, 250, TTL_MS), *late = strict_up_to(d->url, 500, TTL_MS);
     rl_lock *lock = must_acquire(holder, "{b}x", TTL_MS), *second = NULL;
     ts_cut(d, TS_CLIENTS, ts_host(d, old));
     ts_sleep_ms(rl_lock_remaining_ms(lock) - BEFORE_EXPIRY_MS);
@@ -210,7 +210,7 @@ static void takeover_in_a_minority(bool cluster)
     ts_failover_begin(d, first_primary(d), "TAKEOVER");
     WAIT_UNTIL(ts_named_by(d, d->members[1].server, 0) != first_primary(d));
 
-    rl_client *near = strict_client(d->url, 400), *far = strict_client(d->url, 400);
+    rl_client *near = strict_up_to(d->url, 400, TTL_MS), *far = strict_up_to(d->url, 400, TTL_MS);
     must_be_refused(near, "{b}x", TTL_MS, TTL_MS + 3000);
     connect_from_far(true, false);
     rl_lock_free(must_acquire(far, "{b}x", TTL_MS));
@@ -218,18 +218,12 @@ static void takeover_in_a_minority(bool cluster)
     rl_client_free(far);
 }
 
-/* A lock with a long lease on a primary that has just been promoted, without waiting for as long. */
-static rl_lock *hold_after_failover(rl_client *client, int64_t ttl_ms)
+/* A lock on a primary that has just been promoted, without its grace period. The fault under test is the next failover. */
+static rl_lock *hold_after_failover(const ts_deployment *d, rl_client *client, int64_t ttl_ms)
 {
-    rl_lock *lock = NULL;
-    for (int64_t short_ms = 500; lock == NULL; short_ms *= 2) {
-        lock = must_acquire(client, "x", short_ms);
-        if (rl_extend(lock, ttl_ms, NULL) != RL_OK) {
-            rl_release(lock); /* the server may have extended it all the same */
-            lock = NULL;
-        }
-    }
-    return lock;
+    ts_sleep_ms(1100); /* A vouch also skips the second in which older polls are valid (T4). */
+    vouch_for(d->url, NULL);
+    return must_acquire(client, "x", ttl_ms);
 }
 
 /* T5: the Sentinels return to a primary that never noticed that it had been replaced. */
@@ -241,8 +235,8 @@ static void return_to_the_old_primary(bool cluster)
     vouch_for(d->url, NULL);
     ts_isolate(d, ts_host(d, first));
     ts_server *second = ts_await_new_primary(d, first, 0);
-    rl_client *holder = strict_client(d->url, 1000), *other = strict_client(d->url, 1000);
-    rl_lock *lock = hold_after_failover(holder, TTL_MS);
+    rl_client *holder = strict_up_to(d->url, 1000, TTL_MS), *other = strict_up_to(d->url, 1000, TTL_MS);
+    rl_lock *lock = hold_after_failover(d, holder, TTL_MS);
     ts_server_kill(second);
     ts_heal(d);
     ts_await_new_primary(d, second, 0);
@@ -261,7 +255,7 @@ static void return_on_one_connection(bool cluster)
     rl_client *idle = strict_client(d->url, SOON), *holder = strict_client(d->url, SOON);
     cycle(idle, "x", LONG);
     depose_first_primary(d);
-    rl_lock *lock = hold_after_failover(holder, LONG);
+    rl_lock *lock = hold_after_failover(d, holder, LONG);
     announce_primary(d, first_primary(d), 2);
     must_be_refused(idle, "x", LONG, 1500);
     rl_lock_free(lock);
@@ -272,12 +266,13 @@ static void return_on_one_connection(bool cluster)
 /* T5: a client whose poll shows an older epoch leaves the canary of a newer one alone. */
 static void clients_with_different_epochs(bool cluster)
 {
+    enum { TTL_MS = 2000 };
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.routed = true});
     ts_server *primary = first_primary(d);
     vouch_for(d->url, NULL);
-    rl_client *behind = strict_client(d->url, 300), *ahead = strict_client(d->url, SOON);
+    rl_client *behind = strict_up_to(d->url, 300, TTL_MS), *ahead = strict_client(d->url, SOON);
     connect_from_far(true, false);
-    cycle(behind, "x", LONG);
+    (void)!rl_release(must_acquire(behind, "x", TTL_MS));
     connect_from_far(false, false);
     ts_cut(d, TS_FAR_CLIENTS, other_sources(d));
     announce_primary(d, primary, 7);
@@ -286,10 +281,10 @@ static void clients_with_different_epochs(bool cluster)
     ts_check(canary != NULL && strstr(canary, ":e7:") != NULL, "the canary is %s", canary != NULL ? canary : "missing");
 
     connect_from_far(true, false);
-    must_be_refused(behind, "x", LONG, 500);
+    must_be_refused(behind, "x", TTL_MS, 500);
     assert_string_equal(ts_command(primary, "GET rl:redlatch-trust"), canary);
     ts_heal(d);
-    rl_lock_free(must_acquire(behind, "x", 500));
+    rl_lock_free(must_acquire(behind, "x", TTL_MS));
     assert_string_equal(ts_command(primary, "GET rl:redlatch-trust"), canary);
     free(canary);
     rl_client_free(behind);

@@ -105,8 +105,8 @@ static void sweep_placements(bool several)
 {
     struct migration m = {.d = start_deployment(true, (ts_deployment_options){0})};
     vouch_for(m.d->url, NULL);
-    m.holder = strict_client(m.d->url, 150);
-    m.other = strict_client(m.d->url, 150);
+    m.holder = strict_up_to(m.d->url, 150, HOUR_MS);
+    m.other = strict_up_to(m.d->url, 150, HOUR_MS);
     for (int i = 0; i < PLACES * PLACES * PLACES; i++) {
         const enum place places[KEYS] = {(enum place)(i % PLACES), (enum place)(i / PLACES % PLACES),
                                          (enum place)(i / PLACES / PLACES)};
@@ -138,14 +138,15 @@ static void multi_lock_scripts_on_a_migrating_slot(bool cluster)
 /* Only the names in the slot that is stuck have to wait. */
 static void canary_slot_left_migrating(bool cluster)
 {
+    enum { TTL_MS = 9000 };
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     ts_server *source = first_primary(d), *target = d->members[1].server;
     char canary[64], inside_name[64];
     vouch_for(d->url, NULL);
     find_canary(source, canary);
     snprintf(inside_name, sizeof inside_name, "%sx", strchr(canary, '{'));
-    rl_client *earlier = strict_client(d->url, 500), *later = strict_client(d->url, 500);
-    rl_lock *lock = must_acquire(earlier, "{b}held", LONG);
+    rl_client *earlier = strict_up_to(d->url, 500, TTL_MS), *later = strict_up_to(d->url, 500, TTL_MS);
+    rl_lock *lock = must_acquire_renewed(earlier, "{b}held", TTL_MS);
     ts_migration_begin(d, ts_key_slot(canary), source, target);
     ts_migrate_key(d, canary, source, target);
 
@@ -153,7 +154,8 @@ static void canary_slot_left_migrating(bool cluster)
     rl_lock_free(must_acquire(later, "{b}y", 1000));
     must_be_refused(later, "{b}held", 1000, 0);
     ts_equal(refused(later, inside_name, 1000, 0, NULL), RL_E_NO_QUORUM);
-    WAIT_UNTIL(rl_extend(lock, LONG, NULL) == RL_OK);
+    uint64_t renewals = renewals_of(earlier);
+    WAIT_UNTIL(renewals_of(earlier) > renewals);
 
     ts_migration_finish(d, ts_key_slot(canary), source, target);
     rl_lock_free(must_acquire(later, inside_name, 1000));
@@ -166,7 +168,7 @@ static void canary_slot_left_migrating(bool cluster)
 static void canary_slot_moves_under_a_busy_client(bool cluster)
 {
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
-    rl_client *client = strict_client(d->url, SOON);
+    rl_client *client = strict_up_to(d->url, SOON, HOUR_MS);
     int rc = RL_BUSY;
     for (int round = 0; rc != RL_OK; round++) {
         char canary[64];
@@ -188,7 +190,7 @@ static void canary_slot_moves_and_the_shard_is_flushed(bool cluster)
     char canary[64];
     vouch_for(d->url, NULL);
     find_canary(first_primary(d), canary);
-    rl_client *idle = strict_client(d->url, SOON), *holder = strict_client(d->url, SOON);
+    rl_client *idle = strict_up_to(d->url, SOON, HOUR_MS), *holder = strict_up_to(d->url, SOON, HOUR_MS);
     cycle(idle, "{b}x", HOUR_MS);
     ts_move_slot(d, ts_key_slot(canary), d->members[1].server);
     vouch_for(d->url, NULL);
@@ -208,7 +210,7 @@ static void shard_added_and_removed(bool cluster)
     enum { TTL_MS = 9000 };
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     vouch_for(d->url, NULL);
-    rl_client *holder = strict_client(d->url, 1000), *other = strict_client(d->url, 1000);
+    rl_client *holder = strict_up_to(d->url, 1000, TTL_MS), *other = strict_up_to(d->url, 1000, TTL_MS);
     rl_lock *lock = must_acquire_renewed(holder, "{b}held", TTL_MS);
     for (int i = 0; i < 3; i++) {
         char name[32];
@@ -236,12 +238,13 @@ static void shard_added_and_removed(bool cluster)
     rl_client_free(other);
 }
 
-/* With the default trust: the other shards' canaries show that the cluster is not new. */
+/* With the default trust, only that shard has a grace period. */
 static void one_shard_restarts_empty(bool cluster)
 {
     enum { TTL_MS = 15000 };
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     rl_options options = strict_options(SOON);
+    options.max_ttl_ms = HOUR_MS;
     options.trust = RL_TRUST_DEFAULT;
     rl_client *holder = client_with(d->url, &options), *other = client_with(d->url, &options);
     char elsewhere[32], canary[64];
@@ -281,6 +284,9 @@ static void hash_tag_in_the_prefix(bool cluster)
     must_be_refused(other, "y", LONG, 0);
     WAIT_UNTIL(rl_extend(lock, LONG, NULL) == RL_OK);
     ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(other);
+    options.max_ttl_ms = 1000; /* Nobody holds a lock any more, so a short grace period will do. */
+    other = client_with(d->url, &options);
     rl_lock_free(must_acquire(other, "y", 1000));
     ts_equal(ts_dbsize(first_primary(d)), 0);
     rl_client_free(holder);
@@ -298,7 +304,7 @@ static void slot_leaves_during_a_grace_period(bool cluster)
     vouch_for(d->url, NULL);
     ts_await_replicas(d, old);
     ts_cut(d, ts_host(d, old), ts_host(d, replica));
-    rl_client *holder = strict_client(d->url, 1000), *other = strict_client(d->url, 1000);
+    rl_client *holder = strict_up_to(d->url, 1000, HOUR_MS), *other = strict_up_to(d->url, 1000, HOUR_MS);
     rl_lock *moving_lock = must_acquire(holder, "{b}x", HOUR_MS), *staying_lock = must_acquire(holder, staying, HOUR_MS);
     ts_failover_begin(d, old, "FORCE");
     ts_await_new_primary(d, old, 0);

@@ -17,8 +17,7 @@ static int64_t lock_commands(ts_server *server)
     return calls + 3 * (ts_calls(server, "delex") + ts_calls(server, "delifeq"));
 }
 
-/* A slow grant costs a second look at the canary, and a pause between cycles can bring the shard a placeholder (T13). The count
- * starts again after either. */
+/* A slow grant costs a second look at the canary, so the count starts again after one. */
 static int64_t commands_of_cycles(rl_client *client, ts_server *server, int cycles)
 {
     enum { SLOW_MS = 250 };
@@ -88,19 +87,18 @@ static void commands_polls_and_connections(bool cluster)
     }
     rl_options options;
     rl_options_init(&options);
+    options.max_ttl_ms = 600000;
     options.node_timeout_ms = LONG;
     rl_client *client = client_with(sources.url, &options), *plain = client_with(ts_server_url(standalone), &options);
     cycle(client, "{b}x", LONG);
 
     int64_t elsewhere = cluster ? lock_commands(d->members[1].server) + lock_commands(d->members[2].server) : 0;
-    int64_t start = ts_mono_ms();
     ts_equal(commands_of_cycles(client, first_primary(d), CYCLES), commands_of_cycles(plain, standalone, CYCLES));
-    if (cluster) { /* Each poll may bring the other shards a placeholder (T13), and nothing else does. */
-        int64_t added = lock_commands(d->members[1].server) + lock_commands(d->members[2].server) - elsewhere;
-        ts_between(added, 0, 2 * ((ts_mono_ms() - start) / POLL_PERIOD_MS + 2));
+    if (cluster) {
+        ts_equal(lock_commands(d->members[1].server) + lock_commands(d->members[2].server), elsewhere);
     }
 
-    start = ts_mono_ms();
+    int64_t start = ts_mono_ms();
     for (int i = 0; i < 3; i++) {
         polls[i] = polls_at(&sources, i);
     }
@@ -120,7 +118,7 @@ static void commands_polls_and_connections(bool cluster)
     ts_sleep_ms(2 * (int64_t)POLL_PERIOD_MS);
     for (int i = 0; i < 3; i++) {
         ts_equal(polls_at(&sources, i), polls[i]);
-        ts_equal(connections_at(&sources, i), connections[i] + (cluster ? 2 : 1)); /* polls have their own */
+        ts_equal(connections_at(&sources, i), connections[i] + (cluster && i == 0 ? 2 : 1)); /* polls have their own */
     }
     ts_equal(rl_release(lock), RL_OK);
     rl_client_free(client);
@@ -200,6 +198,7 @@ static void check_status(const char *call, int rc)
 static bool live_with_failure(const char *url, bool event, int fail_at, bool keep_failing)
 {
     rl_options options = strict_options(300);
+    options.max_ttl_ms = 600000;
     struct session session;
     rl_lock *lock = NULL;
     char name[32];

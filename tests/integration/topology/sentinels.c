@@ -450,7 +450,7 @@ static void the_leader_of_a_failover_votes(bool cluster)
     ts_failover_begin(d, first_primary(d), NULL);
     ts_server *promoted = ts_await_new_primary(d, first_primary(d), 0);
     WAIT_UNTIL(ts_named_by(d, ts_sentinel_at(d, 1), 0) == promoted);
-    rl_client *client = strict_client(d->url, TIMEOUT_MS);
+    rl_client *client = strict_up_to(d->url, TIMEOUT_MS, 1000);
     ts_server_kill(ts_sentinel_at(d, 0));
     rl_lock *lock = must_acquire(client, "x", 1000);
     ts_check(ts_exists(promoted, "rl:x") || rl_lock_remaining_ms(lock) == 0, "the lock is not on the new primary");
@@ -466,7 +466,7 @@ static void the_leader_of_a_failover_votes(bool cluster)
     expect_refusal(url, RL_E_NO_QUORUM, "GET-MASTER-ADDR-BY-NAME: NOPERM");
     ts_server_restart(ts_sentinel_at(d, 0));
     allow_only(d, 0, "+sentinel|master");
-    client = strict_client(url, TIMEOUT_MS);
+    client = strict_up_to(url, TIMEOUT_MS, 1000);
     cycle(client, "y", 1000);
     ts_equal(ts_reply(ts_sentinel_at(d, 1), "ACL LOG")->elements, 0);
     rl_client_free(client);

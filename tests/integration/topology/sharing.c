@@ -60,7 +60,7 @@ static void fail_over(bool cluster, bool ahead)
     struct waiter permit, writer;
 
     vouch_for(d->url, NULL);
-    rl_client *holder = strict_client(d->url, 400), *contender = strict_client(d->url, 400);
+    rl_client *holder = strict_up_to(d->url, 400, TTL_MS), *contender = strict_up_to(d->url, 400, TTL_MS);
     for (int i = 0; i < 3; i++) {
         rl_request request = request_in(i < 2 ? PERMIT : READER, TTL_MS, PATIENCE_MS);
         request.renew = 1;
@@ -137,7 +137,7 @@ static void shared_migration(bool cluster)
     struct waiter waiter;
 
     vouch_for(d->url, NULL);
-    rl_client *holder = strict_client(d->url, 2000), *contender = strict_client(d->url, 2000);
+    rl_client *holder = strict_up_to(d->url, 2000, 10L * SKEW_MS), *contender = strict_up_to(d->url, 2000, 10L * SKEW_MS);
     rl_lock *reader = must_acquire_with(holder, request_in(READER, 10L * SKEW_MS, PATIENCE_MS));
     for (int i = 0; i < 2; i++) {
         rl_lock *brief = must_acquire_with(holder, request_in(PERMIT, SKEW_MS - 1000, PATIENCE_MS));

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+/* defaults.c - clients with the default trust on new servers, after an eviction (R13), and beside a longer lease (G6). */
+#include "common.h"
+
+#include "../real/eviction.h"
+
+static rl_client *default_client(const ts_deployment *d, int64_t max_ttl_ms)
+{
+    return trusting_up_to(d->url, RL_TRUST_DEFAULT, max_ttl_ms);
+}
+
+/* No lock is asked for until the grace period that the check has started is over. */
+static void a_check_starts_every_grace_period(bool cluster)
+{
+    enum { TTL_MS = 2000, SETTLING_MS = 1000 };
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.unvouched = true});
+    rl_client *client = default_client(d, TTL_MS), *patient_client = default_client(d, 600000);
+    char key[64], name[32];
+
+    ts_equal(rl_inspect(client, "{b}x", 4, NULL), RL_OK);
+    ts_equal(ts_dbsize(first_primary(d)), 0);
+    ts_equal(rl_client_check(client, NULL), RL_OK);
+    rl_client_free(client);
+    for (int i = 0; i < d->options.shards; i++) {
+        find_canary(d->members[i].server, key);
+    }
+    ts_sleep_ms((TTL_MS + SETTLING_MS) * 105 / 100);
+    client = default_client(d, TTL_MS);
+    for (int i = 0; i < d->options.shards; i++) {
+        ts_name_on(d, d->members[i].server, "rl:", "n", 0, name);
+        ts_equal(refused(patient_client, name, TTL_MS, 0, NULL), RL_BUSY);
+        rl_lock_free(taken_with_retries(client, name, TTL_MS, 0));
+    }
+    rl_client_free(client);
+    rl_client_free(patient_client);
+}
+
+/* Version 1 left this word on the shards that it was not using. */
+static void an_old_placeholder_is_a_data_loss(bool cluster)
+{
+    enum { TTL_MS = 1000 };
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_client *client = default_client(d, TTL_MS);
+    char key[64];
+
+    find_canary(first_primary(d), key);
+    ts_set_px(first_primary(d), key, "lost", 0);
+    int64_t start = ts_mono_ms();
+    rl_lock_free(must_acquire(client, "{b}x", TTL_MS));
+    ts_check(ts_mono_ms() - start >= TTL_MS, "there was no grace period");
+    rl_client_free(client);
+}
+
+static void an_eviction_pauses_its_shard(bool cluster)
+{
+    static const char *const args[] = {EVICTING_ARGS, NULL};
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.args = args});
+    rl_request request = request_for("{b}x", LONG, 0);
+
+    for (int connected = 0; connected < 2; connected++) {
+        rl_client *holder = default_client(d, 0), *other = default_client(d, 0);
+        rl_lock *lock = must_acquire(holder, "{b}x", LONG);
+        if (connected) {
+            cycle(other, "{b}y", LONG);
+        }
+        evict(first_primary(d), "rl:{b}x");
+        check_paused_by_eviction(other, &request);
+        if (cluster) {
+            ts_equal(rl_release(taken(other, "{a}x", LONG)), RL_OK);
+        }
+        WAIT_UNTIL(rl_extend(lock, LONG, NULL) != RL_E_NO_QUORUM);
+        assert_true(ts_holds(first_primary(d), "rl:{b}x", rl_lock_token(lock)));
+        ts_equal(rl_release(lock), RL_OK);
+        ts_equal(rl_client_vouch(holder, NULL), RL_OK);
+        ts_equal(rl_release(taken_with_retries(other, "{b}x", LONG, SOON)), RL_OK);
+        rl_client_free(holder);
+        rl_client_free(other);
+    }
+}
+
+static void a_longer_lease_fails_at_once(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_client *holder = default_client(d, 2L * LONG);
+    rl_lock *longer = must_acquire(holder, "{b}longer", 2L * LONG), *covered = must_acquire(holder, "{b}covered", LONG), *none;
+    rl_options options = options_with(SOON, 300);
+
+    options.trust = RL_TRUST_DEFAULT;
+    for (int event = 0; event < 2; event++) {
+        struct session session;
+        session_begin(&session, event);
+        ts_equal(session_new(&session, d->url, &options), RL_OK);
+        ts_equal(session_acquire(&session, "{b}covered", SOON, 0, &none), RL_BUSY);
+        ts_equal(session_acquire(&session, "{b}longer", SOON, 0, &none), RL_E_UNSUPPORTED);
+        ts_equal(session_acquire(&session, "{b}longer", SOON, PATIENCE_MS, &none), RL_E_UNSUPPORTED);
+        if (!event) {
+            ts_equal(stats_of(session.client).mixed_ttls, 2);
+        }
+        session_end(&session);
+    }
+    ts_equal(rl_release(longer), RL_OK);
+    ts_equal(rl_release(covered), RL_OK);
+    rl_client_free(holder);
+}
+
+const struct topology_case default_cases[] = {
+    CASE(a_check_starts_every_grace_period, CLUSTER | QUICK), CASE(a_check_starts_every_grace_period, SENTINEL),
+    CASE(an_old_placeholder_is_a_data_loss, CLUSTER),         CASE(an_eviction_pauses_its_shard, BOTH | QUICK),
+    CASE(a_longer_lease_fails_at_once, BOTH | QUICK),         {0},
+};
