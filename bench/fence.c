@@ -93,15 +93,16 @@ static void five_near(struct bench *bench)
     nodes_close(&nodes);
 }
 
-#define OWN_PREFIX "rl:bench-%d:" /* with the number of servers: clients that share a canary must have the same ones */
+#define OWN_PREFIX "rl:bench-%d:" /* with the number of servers: clients that share a prefix must have the same ones */
 
 /* It has a prefix of its own, so that it records no designated server for an application on the servers of --urls. */
-static rl_client *designating_client(const struct nodes *nodes)
+static rl_client *designating_client(struct nodes *nodes)
 {
     char prefix[32];
     rl_options options;
     rl_options_init(&options);
     snprintf(prefix, sizeof prefix, OWN_PREFIX, nodes->count);
+    nodes_end_grace(nodes, prefix);
     options.prefix = prefix;
     options.fence = RL_FENCE_NODE;
     return client_or_die(nodes->urls, &options);

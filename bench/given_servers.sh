@@ -6,6 +6,7 @@ set -euo pipefail
 # shellcheck source=tests/system/fleet/servers.sh
 . "$(dirname "$0")/../tests/system/fleet/servers.sh"
 servers_start 5 tcp
+servers_vouch rl:bench-5:
 read -ra address <<<"${SERVER_CLI[0]}"
 [ "$(redis-cli "${address[@]}" set customer kept)" = OK ]
 "$1" --quick --nodes=1 --locks=200 --seconds=1 --urls="${SERVER_URLS[0]}" renew growth

@@ -89,6 +89,7 @@ static struct crowd *crowd_of(const char *urls, long most)
     rl_options_init(&options);
     options.node_timeout_ms = 60000;
     options.cleanup_timeout_ms = 0;
+    options.max_ttl_ms = 3600000;
     crowd->locks = zalloc((size_t)most * sizeof(rl_lock *));
     crowd->base = event_base_new();
     if (!crowd->base || rl_async_new(crowd->base, -1, urls, &options, &crowd->async, NULL))

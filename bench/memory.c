@@ -94,11 +94,13 @@ static void memory_case(struct bench *bench, int count, size_t name_length, doub
 {
     struct nodes nodes;
     char label[64];
-    if (!bench_open(bench, "memory", &nodes, count, OVER_TCP))
-        return;
+    rl_options options;
+    rl_options_init(&options);
+    options.max_ttl_ms = 3600000;
+    nodes_open(&nodes, count, OVER_TCP, NULL); /* own servers: given ones could have a grace period of an hour */
     struct holder *holder = zalloc(sizeof *holder);
     holder->base = event_base_new();
-    if (!holder->base || rl_async_new(holder->base, -1, nodes.urls, NULL, &holder->async, NULL))
+    if (!holder->base || rl_async_new(holder->base, -1, nodes.urls, &options, &holder->async, NULL))
         die("rl_async_new");
     /* What a batch needs besides its locks is there before the first look. */
     take_batch(holder, 0, name_length);

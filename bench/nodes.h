@@ -23,6 +23,9 @@ struct nodes {
  * transport the first is used for a single one, else the last `count`. false: there are fewer of them. Own servers run on the cores that this process is on. */
 bool nodes_open(struct nodes *nodes, int count, enum transport transport, const char *given);
 void nodes_close(struct nodes *nodes);
+/* Makes the servers grant locks under this prefix: it vouches for own ones, and waits out the grace period of given ones.
+ * nodes_open and nodes_flush see to that for the default prefix. */
+void nodes_end_grace(struct nodes *nodes, const char *prefix);
 /* Empties the servers. It ends the program rather than touch one that was given. */
 void nodes_flush(struct nodes *nodes);
 

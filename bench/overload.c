@@ -19,7 +19,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-enum { MS = 1000000, CLIENTS = 1000, HOLDERS = 1000, LIMIT_S = 90, DISTANT_MS = 80 };
+enum { MS = 1000000, CLIENTS = 1000, HOLDERS = 1000, LIMIT_S = 90, DISTANT_MS = 80, TTL_MS = 600000 };
 
 struct target {
     struct bench *bench;
@@ -55,8 +55,11 @@ static void *throttle(void *arg)
 static rl_async *new_client(const struct target *t)
 {
     rl_async *async = NULL;
+    rl_options options;
 
-    if (rl_async_new(t->base, -1, t->urls, NULL, &async, NULL) != RL_OK) {
+    rl_options_init(&options);
+    options.max_ttl_ms = TTL_MS;
+    if (rl_async_new(t->base, -1, t->urls, &options, &async, NULL) != RL_OK) {
         die("overload: %s", rl_last_error());
     }
     return async;
@@ -142,7 +145,7 @@ static rl_request waiting_request(void)
     rl_request request;
 
     rl_request_init(&request);
-    request.ttl_ms = 600000;
+    request.ttl_ms = TTL_MS;
     request.wait_ms = RL_FOREVER;
     return request;
 }

@@ -22,7 +22,8 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { TTL_MS = 10000, EARLY = 2, NAMES = 12, SPARE_NAMES = 4, MAX_LIBRARIES = 8, MAX_RUNS = 15, WATCH_MS = TTL_MS + 8000 };
+enum { TTL_MS = 10000, EARLY = 2, NAMES = 12, SPARE_NAMES = 4, MAX_LIBRARIES = 8, MAX_RUNS = 15 };
+enum { WATCH_MS = RL_DEFAULT_MAX_TTL_MS + 8000 };
 
 /* ---- The worker for redlatch ----------------------------------------------------------------------------------------------- */
 
@@ -40,6 +41,8 @@ static int run_worker(const char *url)
         if (strcmp(verb, "connect") == 0) {
             rl_client_free(client);
             client = NULL;
+            int64_t ttl_ms = rest != NULL ? strtol(rest, NULL, 10) : 0;
+            options.max_ttl_ms = ttl_ms > RL_DEFAULT_MAX_TTL_MS ? ttl_ms : 0;
             rc = rl_client_new(url, &options, &client, NULL);
         } else if (rest != NULL && strlen(key) > strlen(options.prefix)) {
             const char *name = key + strlen(options.prefix);
@@ -220,6 +223,7 @@ static void run_fault(const struct fault *fault, int libraries, const char *cons
         .replicas = fault->replicas, .routed = true, .detection_ms = fault->sequel == FORCE ? 15000 : 2000};
     ts_deployment *d = fault->cluster ? ts_cluster_start(&options) : ts_sentinel_start(&options);
     ts_server *primary = d->members[0].server;
+    ts_deployment_vouch(d, "lib0:");
     for (int i = 0; i < libraries; i++) {
         prepare(&runs[i], d, i, commands[i]);
     }

@@ -56,7 +56,7 @@ static void run_tool(const char *command, const char *url, const char *rest)
 {
     char line[2048];
 
-    snprintf(line, sizeof line, "'%s' %s --quiet --prefix lib0: --urls '%s' %s >/dev/null", tool, command, url, rest);
+    snprintf(line, sizeof line, "'%s' %s --quiet --prefix lib0: --max-ttl 1h --urls '%s' %s >/dev/null", tool, command, url, rest);
     (void)!system(line); // NOLINT(cert-env33-c,concurrency-mt-unsafe): a failure shows as a grace period
 }
 
@@ -109,7 +109,7 @@ static bool has_grant_since(const struct run *run, int64_t since, int64_t limit_
 static void begin(struct run *run, int library, const char *command, const char *url)
 {
     *run = (struct run){.library = library, .holder = worker_start(command, url), .contender = worker_start(command, url)};
-    ts_check(worker_ask(&run->holder, "connect", "-", 0), "%s cannot connect", command);
+    ts_check(worker_ask(&run->holder, "connect", "-", TTL_MS), "%s cannot connect", command);
     for (int i = 0; i < HELD; i++)
         run->held += take(run, &run->holder, "held", i);
     ts_equal(pthread_create(&run->thread, NULL, take_new_names, run), 0);
@@ -144,7 +144,7 @@ static void run_event(const struct event *event, int libraries, char *const *com
     for (int i = 0; i < libraries; i++)
         end(&runs[i], ended, downtime);
     for (struct run *run = runs; run < runs + libraries; run++) {
-        ts_check(worker_ask(&run->contender, "connect", "-", 0), "a contender cannot connect");
+        ts_check(worker_ask(&run->contender, "connect", "-", TTL_MS), "a contender cannot connect");
         for (int i = 0; i < HELD; i++)
             run->twice += take(run, &run->contender, "held", i);
         worker_stop(&run->contender);

@@ -111,8 +111,8 @@ def comparison(results: dict[str, Any]) -> Iterator[str]:
             "Held lock after a restart": restart,
         },
     )
-    yield "† The servers have no persistence. redlatch refuses a client that was connected before the restart, but grants the lock"
-    yield "to a new one unless `trust = strict` (`bench/survival.py BUILD_DIR restart`). Consul ran in memory."
+    yield "† The servers have no persistence. redlatch refuses a client that was connected before the restart, and a new one"
+    yield "too (`bench/survival.py BUILD_DIR restart`). Consul ran in memory."
     yield ""
     yield "On five servers:"
     yield from table(

@@ -158,6 +158,14 @@ class Redis(Servers):
     def __init__(self, count, cores=None):
         self.count = count
         super().__init__(cores)
+        for i in range(count):
+            self.vouch(i)
+
+    def vouch(self, i):
+        """Ends redlatch's grace period on a new server, as `redlatch trust --vouch` does."""
+        info = self.ask(i, "INFO", "server") + self.ask(i, "INFO", "replication")
+        ids = ":".join(re.findall(r"(?:run_id|master_replid):(\w+)", info))
+        self.ask(i, "SET", "rl:redlatch-trust", f"v1:0123456789abcdef:{ids}:0")
 
     def prepare(self):
         self.program = find_program("redis-server")
