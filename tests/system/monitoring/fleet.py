@@ -104,9 +104,9 @@ class Fleet(contextlib.ExitStack):
         self.urls = self.urls.replace(f"unix://{path}", relay.url)
         return relay
 
-    def service(self, *work, job="app", node_timeout_ms=5000):
+    def service(self, *work, job="app", node_timeout_ms=5000, ttl_ms=600000):
         """A service without a job is not scraped."""
-        command = [self.service_path, self.urls, str(node_timeout_ms)]
+        command = [self.service_path, self.urls, str(node_timeout_ms), str(ttl_ms)]
         process = self.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1))
         self.callback(process.kill)
         self.services.append(Service(process, job, work))

@@ -156,6 +156,33 @@ def grace_period(fleet):
     fleet.service(job=None).do("lock cron 0 0")
 
 
+def first_grace_period(fleet):
+    """Database 1 is new. A client cannot tell that from a flush, but the wait must raise no other alert."""
+    fleet.servers(1)
+    fleet.urls += "?db=1"
+    service = fleet.service(ttl_ms=5000)
+    yield
+    service.work = ("lock a 30000 0",)
+
+
+def eviction(fleet):
+    servers = fleet.servers(1)
+    servers.command("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+    fleet.service("lock a 0 0")
+    yield
+    servers.command("SET", "cached", "value", "EX", 600)
+    for limit in 1, 0:
+        servers.command("CONFIG", "SET", "maxmemory", limit)
+        servers.command("PING")  # A server evicts before a command.
+
+
+def longer_lease(fleet):
+    fleet.servers(1)
+    fleet.service("lock a 20 0", ttl_ms=30000)
+    yield
+    hold(fleet, "a")
+
+
 def broken_server(fleet, command):
     servers = fleet.servers(3)
     servers.command("ACL", "SETUSER", "locks", "on", ">first", "allkeys", "allchannels", "allcommands")
@@ -220,6 +247,9 @@ ROWS = [
     Row("busy try-lock", partial(hung_holder, wait_ms=0), "", ("absent([Failed acquires])",)),
     Row("hot lock", hot_lock, "AcquireTimeouts", ("[Contention] > 1",), ("max([Contention]) < 1",)),
     Row("grace period", grace_period, "LongGracePeriod"),
+    Row("first grace period", first_grace_period, "ServerForgot"),
+    Row("eviction", eviction, "ServerForgot LongGracePeriod"),
+    Row("longer lease", longer_lease, "MixedTtls", (ORDERS_FAIL,)),
     Row("full server", broken_by("CONFIG SET maxmemory 1"), "ServerErrors"),
     Row("read-only server", broken_by(f"REPLICAOF 127.0.0.1 {ports.reserve()}"), "ServerErrors"),
     Row("another password", broken_by("ACL SETUSER locks resetpass >other; CLIENT KILL USER locks"), "ServerErrors"),

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* service.c - a monitored process. It carries out each line of its input, and then prints "END".
  *
- * usage: service URLS NODE_TIMEOUT_MS
+ * usage: service URLS NODE_TIMEOUT_MS TTL_MS      (the ttl of its locks, and its max_ttl_ms)
  *
  *     lock NAME WAIT_MS HOLD_MS    acquires and releases
  *     hang NAME                    acquires on another thread, without a timeout, and never releases
@@ -18,9 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TTL_MS = 600000 };
-
 static rl_client *client;
+static int ttl_ms;
 static atomic_bool yields;
 static char text[1 << 18];
 
@@ -46,7 +45,7 @@ static void start_thread(void *(*run)(void *), void *argument)
 static void *hang(void *name)
 {
     rl_lock *lock = NULL;
-    check(rl_acquire(client, name, TTL_MS, RL_FOREVER, &lock));
+    check(rl_acquire(client, name, ttl_ms, RL_FOREVER, &lock));
     free(name);
     return lock;
 }
@@ -114,7 +113,7 @@ static void carry_out(const char *line)
     rl_lock *lock = NULL;
     (void)sscanf(line, "%31s %31s %31s %31s", verb, name, first, second);
     if (strcmp(verb, "lock") == 0) {
-        if (rl_acquire(client, name, TTL_MS, number(first), &lock) == RL_OK) {
+        if (rl_acquire(client, name, ttl_ms, number(first), &lock) == RL_OK) {
             poll(NULL, 0, number(second));
             rl_release(lock);
         }
@@ -135,11 +134,12 @@ int main(int argc, char **argv)
 {
     rl_options options;
     char line[128];
-    if (argc != 3) {
+    if (argc != 4) {
         return 2;
     }
     rl_options_init(&options);
     options.node_timeout_ms = number(argv[2]);
+    options.max_ttl_ms = ttl_ms = number(argv[3]);
     options.groups = "orders,mail";
     check(rl_client_new(argv[1], &options, &client, NULL));
     check(rl_client_log(client, 1000, 0));
