@@ -20,11 +20,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: break_lock URLS NAME ID\n");
         return EXIT_FAILURE;
     }
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
-    int rc = rl_client_new(argv[1], &options, &client, NULL);
+    int rc = rl_client_new(argv[1], NULL, &client, NULL);
     if (rc == RL_OK)
         rc = rl_break(client, argv[2], strlen(argv[2]), strtoull(argv[3], NULL, 16), NULL);
     if (rc != RL_OK)

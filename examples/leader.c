@@ -62,17 +62,12 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: leader URLS NAME\n");
         return 2;
     }
-    rl_options client_options;
-    rl_options_init(&client_options);
-    client_options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    client_options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
-    int rc = rl_client_new(argv[1], &client_options, &client, NULL);
+    int rc = rl_client_new(argv[1], NULL, &client, NULL);
 
     rl_election_options options;
     rl_election *election;
     setvbuf(stdout, NULL, _IOLBF, 0);
     rl_election_options_init(&options);
-    options.lease_ms = 10000; /* if the leader dies, the next leads after this time; the default is above max_ttl_ms */
     options.name = argv[2];
     options.name_len = strlen(argv[2]);
     if (rc == RL_OK && (rc = rl_election_new(client, &options, &election)) == RL_OK) {

@@ -56,12 +56,8 @@ int main(int argc, char **argv)
     request.name = argc > 2 ? argv[2] : "invoice-42";
     request.name_len = strlen(request.name);
     request.ttl_ms = 10000;
-    request.wait_ms = 15000;
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
-    int rc = rl_async_open(urls, &options, &async, NULL);
+    request.wait_ms = 35000;
+    int rc = rl_async_open(urls, NULL, &async, NULL);
     rc = rc ? rc : rl_async_acquire(async, &request, on_acquired, &job, NULL);
 
     /* Your own descriptors go beside this one. It covers the library's deadlines, so poll needs no timeout. */

@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: MIT
 # Shows redlatch at work: installs what is missing, builds, starts redis-servers of its own on free ports in a temporary
 # directory, and runs quickstart.c on them. Everything it started is gone when it ends.
-# To stay quick, it skips the grace period of those new servers. Your own programs need trust = RL_TRUST_STRICT and max_ttl_ms,
-# as in single.c.
+# To stay quick, it vouches for those servers, which ends their grace period. That is safe only while no lock is held.
 #
 # usage: quickstart.sh [--tls | --sentinel | --cluster]
 #   --tls                   the same over TLS (rediss://)
@@ -59,9 +58,11 @@ if [ "$kind" = sentinel ] || [ "$kind" = cluster ]; then
         echo 'Starting a cluster of three primaries with a replica each ...'
         start_cluster rl:import
     fi
-    build/quickstart/tools/redlatch/redlatch trust --vouch --yes --quiet --trust strict --node-timeout 5s --urls "$url"
+    vouch="build/quickstart/tools/redlatch/redlatch trust --vouch --yes --quiet --node-timeout 5s --urls $url"
+    $vouch
     printf '\n==== %s\n' "$url"
-    build/quickstart/examples/failover "$url" "kill -9 $primary_pid"
+    notice='   That takes 30 s after a failover. This script knows that no lock is held, and ends the wait with redlatch trust --vouch.'
+    build/quickstart/examples/failover "$url" "kill -9 $primary_pid" "echo '$notice' && $vouch"
     for i in "${!server_pids[@]}"; do
         [ "${server_pids[i]}" != "$primary_pid" ] || unset 'server_pids[i]'
     done
@@ -75,13 +76,22 @@ servers_start 6 "$kind"
 printf '\n==== One server: %s\n' "${SERVER_URLS[0]}"
 "$quickstart" single "${SERVER_URLS[0]}"
 
+# The loop has to run in this shell, which stops the new server at the end.
+shopt -s lastpipe
+mkfifo "$servers_dir/enter"
+exec 3<>"$servers_dir/enter"
+"$quickstart" restart "${SERVER_URLS[0]}" <&3 | while IFS= read -r line; do
+    echo "$line"
+    [[ $line != *Restarting* ]] || { server_restart_empty 0 && echo >&3; }
+done
+
 five=("${SERVER_URLS[@]:1}")
 urls=$(IFS=, && echo "${five[*]}")
 printf '\n==== A majority of five independent servers (Redlock)\n\n'
-printf '6. All five are up. The call returns as soon as three agree.\n'
+printf '8. All five are up. The call returns as soon as three agree.\n'
 "$quickstart" majority "$urls"
 
-printf '\n7. One of the five is killed. The other four are a majority, so locking still works.\n'
+printf '\n9. One of the five is killed. The other four are a majority, so locking still works.\n'
 { kill -9 "${server_pids[5]}" && wait "${server_pids[5]}"; } 2>/dev/null || true
 unset 'server_pids[5]'
 "$quickstart" majority "$urls"

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TTL_MS = 1000, WAIT_MS = 15000, PART_MS = 200, TOUCH_WITHIN_MS = 2000 };
+enum { TTL_MS = 1000, WAIT_MS = 35000, PART_MS = 200, TOUCH_WITHIN_MS = 2000 };
 
 /* Readable means lost. A real worker has its own descriptors beside this one. */
 static int work(rl_lock *lock, int parts)
@@ -74,14 +74,10 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: renewing_worker [URLS [NAME [PARTS]]]\n");
         return 2;
     }
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
     rl_client *client = NULL;
     rl_report *report = NULL;
     rl_lock *lock;
-    int rc = rl_client_new(urls, &options, &client, NULL);
+    int rc = rl_client_new(urls, NULL, &client, NULL);
 
     rc = rc ? rc : rl_report_new(&report);
     rc = rc ? rc : take(client, name, report, &lock);

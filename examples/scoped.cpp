@@ -34,11 +34,8 @@ try {
         std::fprintf(stderr, "usage: scoped [URLS [NAME [PARTS]]]\n");
         return 2;
     }
-    redlatch::Options options;
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
-    auto client = redlatch::Client::open(argc > 1 ? argv[1] : "redis://127.0.0.1:6379", options).value();
-    auto lock = client.acquire(argc > 2 ? argv[2] : "stock", 1s, 15s).value();
+    auto client = redlatch::Client::open(argc > 1 ? argv[1] : "redis://127.0.0.1:6379").value();
+    auto lock = client.acquire(argc > 2 ? argv[2] : "stock", 1s, 35s).value();
     int status = work(lock, parts);
     std::puts(rl_strstatus(status));
     if (status != RL_OK && *redlatch::last_error())

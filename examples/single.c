@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { TTL_MS = 3000, WAIT_MS = 15000, PARTS = 5 };
+enum { TTL_MS = 3000, WAIT_MS = 35000, PARTS = 5 };
 
 /* Work in parts shorter than the lease. Before each, see that the lease covers it; if it cannot be made to, stop. */
 static int work(rl_lock *lock)
@@ -37,12 +37,8 @@ int main(int argc, char **argv)
     const char *url = argc > 1 ? argv[1] : "redis://127.0.0.1:6379";
     const char *name = argc > 2 ? argv[2] : "payroll";
 
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
     rl_client *client;
-    int rc = rl_client_new(url, &options, &client, NULL);
+    int rc = rl_client_new(url, NULL, &client, NULL);
     if (rc) {
         fprintf(stderr, "%s\n", rl_last_error());
         return EXIT_FAILURE;

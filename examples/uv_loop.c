@@ -74,13 +74,9 @@ int main(int argc, char **argv)
     request.name = argc > 2 ? argv[2] : "export";
     request.name_len = strlen(request.name);
     request.ttl_ms = TTL_MS;
-    request.wait_ms = 15000;
+    request.wait_ms = 35000;
     request.renew = 1;
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
-    int rc = rl_async_open(urls, &options, &job.async, NULL);
+    int rc = rl_async_open(urls, NULL, &job.async, NULL);
     rc = rc ? rc : rl_async_acquire(job.async, &request, on_acquired, &job, NULL);
     if (rc) {
         fprintf(stderr, "%s\n", rl_last_error());

@@ -44,7 +44,7 @@ class LockClient : public std::enable_shared_from_this<LockClient>
         std::string error;
     };
 
-    /* Pass the options that all your clients have, as workers.cpp does. */
+    /* Pass the options that all your clients have, or none for the defaults. */
     static Pointer open(const asio::any_io_executor &executor, const char *urls, const rl_options *options = nullptr)
     {
         Pointer client(new LockClient(executor));

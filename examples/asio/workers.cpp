@@ -54,11 +54,7 @@ try {
         throw std::runtime_error("usage: workers URLS");
     std::setvbuf(stdout, nullptr, _IOLBF, 0);
     asio::io_context context;
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
-    auto locks = LockClient::open(context.get_executor(), argv[1], &options);
+    auto locks = LockClient::open(context.get_executor(), argv[1]);
 
     for (std::chrono::milliseconds patience : {1ms, 2ms, 4ms, 8ms, 16ms, 32ms, 600000ms, 600000ms}) {
         auto strand = asio::make_strand(context); /* Asio's cancellation needs one. */

@@ -5,9 +5,6 @@
  * must. Holder B takes it, adds 50 and is done. Then A goes on (SIGCONT): it knows nothing of the pause, adds 10 to what it
  * read, and writes. This is played twice: with plain writes, and with writes that check the fencing token.
  *
- * Its server is new, so it keeps the default trust to spare you the grace period. A copy needs trust = RL_TRUST_STRICT and
- * max_ttl_ms as in ../single.c, or a server that loses its data can grant a held lock.
- *
  * usage: demo URL SOCKET      (one server, by its URL and by its unix socket; run.sh starts one and calls this)
  */
 #include <redlatch.h>
@@ -114,7 +111,7 @@ static int hold(const char *who, long amount, int checked)
         return fail("rl_client_new", rl_last_error());
     }
     int result = FAILED;
-    rc = rl_acquire(client, "account-lock", TTL_MS, 20000, &lock);
+    rc = rl_acquire(client, "account-lock", TTL_MS, 35000, &lock);
     if (rc) {
         fail("rl_acquire", rl_last_error());
     } else {

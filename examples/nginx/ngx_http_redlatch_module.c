@@ -4,11 +4,7 @@
  *
  * The lock ends with nginx's request, which can be before the backend has finished. If a client leaves during a streamed answer, or
  * the backend times out, nginx drops the backend's connection even with proxy_ignore_client_abort, and the next request enters.
- * So a backend must finish its protected work before it begins to answer, or take the lock itself.
- *
- * It keeps the default trust, since installations of it rely on that. So its Redis must keep its data (docs/guarantees.md), and its
- * key prefix must not be shared with strict clients. A new copy should instead pass options to rl_async_open, with
- * trust = RL_TRUST_STRICT and max_ttl_ms as in ../single.c. */
+ * So a backend must finish its protected work before it begins to answer, or take the lock itself. */
 #include <ngx_config.h>
 #include <ngx_core.h>
 #include <ngx_http.h>
@@ -18,7 +14,7 @@
 
 #include <poll.h>
 
-enum { TTL_MS = 10000, WAIT_MS = 30000, MAX_HOLD_MS = 60000 };
+enum { TTL_MS = 10000, WAIT_MS = 35000, MAX_HOLD_MS = 60000 };
 
 struct location {
     ngx_http_complex_value_t *name;

@@ -19,18 +19,14 @@ int main(int argc, char **argv)
         return 2;
     }
 
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
     rl_client *client;
     rl_lock *lock;
-    int rc = rl_client_new(argv[1], &options, &client, NULL);
+    int rc = rl_client_new(argv[1], NULL, &client, NULL);
     if (rc) {
         fprintf(stderr, "%s\n", rl_last_error()); /* not the URL: it may hold a password */
         return 1;
     }
-    rc = rl_acquire(client, argv[2], 10000, 15000, &lock);
+    rc = rl_acquire(client, argv[2], 10000, 35000, &lock);
     if (rc == RL_OK) {
         printf("%s is ours\n", argv[2]);
         rc = rl_release(lock);

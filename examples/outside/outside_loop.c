@@ -39,7 +39,7 @@ static int run(struct event_base *base, rl_async *async, const char *name)
     request.name = name;
     request.name_len = strlen(name);
     request.ttl_ms = 10000;
-    request.wait_ms = 15000;
+    request.wait_ms = 35000;
     result = rl_async_acquire(async, &request, on_acquired, base, NULL);
     if (result == RL_OK) {
         event_base_dispatch(base);
@@ -60,13 +60,9 @@ int main(int argc, char **argv)
         return 2;
     }
 
-    rl_options options;
-    rl_options_init(&options);
-    options.trust = RL_TRUST_STRICT; /* an empty server may have forgotten locks */
-    options.max_ttl_ms = 10000;      /* the longest ttl that any client asks for */
     struct event_base *base = event_base_new();
     rl_async *async;
-    int rc = base ? rl_async_new(base, -1, argv[1], &options, &async, NULL) : RL_E_NO_MEMORY;
+    int rc = base ? rl_async_new(base, -1, argv[1], NULL, &async, NULL) : RL_E_NO_MEMORY;
     if (rc == RL_OK) {
         rc = run(base, async, argv[2]);
         rl_async_free(async);

@@ -7,8 +7,8 @@
  *
  * *state is then a struct lock_fixture. The three functions at the end provoke RL_BUSY, RL_LOST and RL_E_NO_QUORUM.
  *
- * The clients keep the default trust, so that no test waits for a new server's grace period. A copy for anything but tests needs
- * trust = RL_TRUST_STRICT and max_ttl_ms, as in ../single.c. */
+ * The URL says ?trust=all, so that no test waits for a new server's grace period. Use that only in tests, since a server that
+ * loses its data then grants held locks again. */
 #ifndef LOCK_FIXTURE_H
 #define LOCK_FIXTURE_H
 
@@ -29,7 +29,7 @@
 
 struct lock_fixture {
     rl_client *client; /* for the code under test */
-    char url[64];      /* for code that makes its own client */
+    char url[72];      /* for code that makes its own client */
     rl_client *rival;
     pid_t server;
     char directory[32], socket[48];
@@ -72,7 +72,7 @@ static inline int lock_fixture_setup(void **state)
     *fixture = (struct lock_fixture){.directory = "/tmp/lock-test.XXXXXX"};
     assert_non_null(mkdtemp(fixture->directory));
     snprintf(fixture->socket, sizeof fixture->socket, "%s/socket", fixture->directory);
-    snprintf(fixture->url, sizeof fixture->url, "unix://%s", fixture->socket);
+    snprintf(fixture->url, sizeof fixture->url, "unix://%s?trust=all", fixture->socket);
     lock_fixture_start_server(fixture);
 
     rl_options_init(&options);
@@ -91,12 +91,12 @@ static inline int lock_fixture_setup(void **state)
     return -1;
 }
 
-/* Another client takes the lock and keeps it for an hour, so that an acquire gets RL_BUSY. Outside tests, give a name one ttl. */
+/* Another client takes the lock and keeps it for 30 s, so that an acquire gets RL_BUSY. */
 static inline void lock_fixture_hold(struct lock_fixture *fixture, const char *name)
 {
     rl_lock *lock;
 
-    assert_int_equal(rl_acquire(fixture->rival, name, 3600000, 0, &lock), RL_OK);
+    assert_int_equal(rl_acquire(fixture->rival, name, RL_DEFAULT_MAX_TTL_MS, 0, &lock), RL_OK);
     rl_lock_free(lock);
 }
 

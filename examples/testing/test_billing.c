@@ -12,7 +12,7 @@ enum outcome { BILLED, TRY_LATER, NEEDS_REVIEW, OUTAGE };
 static enum outcome bill(rl_client *client, const char *invoice, void (*charge)(void *), void *account)
 {
     rl_lock *lock;
-    int rc = rl_acquire(client, invoice, 60000, 0, &lock);
+    int rc = rl_acquire(client, invoice, 30000, 0, &lock);
 
     if (rc != RL_OK)
         return rc == RL_BUSY ? TRY_LATER : OUTAGE;

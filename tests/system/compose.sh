@@ -62,6 +62,7 @@ eventually redis-cli -p 26390 sentinel myid
 mapfile -t urls < <(grep -hoE 'redis(\+[a-z]+)?://127[^ ]+:(639|2639|640)[0-9][^ ]*|redis://127.0.0.1:6390' bench/compose.yaml README.md)
 [ ${#urls[@]} -ge 4 ] || { echo "too few URLs: ${urls[*]}" && exit 1; }
 for url in "${urls[@]}"; do
+    eventually "$tool" trust --vouch --yes --urls "$url"
     eventually "$tool" run -n --urls "$url" ready -- true
     "$tool" bench --json --duration 1s --urls "$url"
 done

@@ -15,18 +15,18 @@ touch one.job
 first_run() {
     local began=$SECONDS
     timeout 120 "$@"
-    [ $((SECONDS - began)) -ge 10 ] || { echo 'it has not waited for a grace period' && return 1; }
+    [ $((SECONDS - began)) -ge 30 ] || { echo 'it has not waited for a grace period' && return 1; }
 }
 
 declare -A runs=()
 for program in "${programs[@]}"; do
     name=${program##*/}
     case $name in
-    quickstart | demo) continue ;;                   # These keep the default trust.
+    quickstart | demo) continue ;;                   # Their scripts vouch for the servers.
     break_lock) continue ;;                          # It takes no lock.
     leader | http_service | lock_server) continue ;; # These wait without a limit.
     esac
-    servers_start 1 unix
+    servers_start 1 unix unvouched
     read -ra words <<<"${arguments[$name]}"
     first_run "$program" "${words[@]/URL/${SERVER_URLS[-1]}}" >"$name.log" 2>&1 &
     runs[$name]=$!

@@ -35,7 +35,6 @@ done
 diff <(sort caller-*) <(printf "%s: $(cat entry)\n" cached cached cached cached cached computed)
 "$stampede" "unix://$PWD/absent" entry | grep '^cached' # A hit needs no server.
 
-ask 0 flushall
 holder=0123456789abcdef0123456789abcdef:worker stray=ffffffffffffffffffffffffffffffff:stray
 ask 0 set rl:job "$stray" px 600000
 for server in 1 2; do

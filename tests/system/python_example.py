@@ -37,10 +37,10 @@ class Example(unittest.TestCase):
     def locked(self, name, ttl_ms=60_000):
         return example["locked"](self.client, name, ttl_ms, 0)
 
-    def test_the_client_is_strict_and_has_a_longest_ttl(self):
+    def test_the_client_has_the_safe_defaults(self):
         """Database 1 is new. A wrong layout of the options would set other fields."""
         with example["connect"](f"unix://{SOCKET}?db=1") as client:
-            for ttl_ms, cause in (10_000, "grace period"), (10_001, r"max_ttl_ms \(10000\)"):
+            for ttl_ms, cause in (30_000, "grace period"), (30_001, r"max_ttl_ms \(30000 by default\)"):
                 with self.assertRaisesRegex(example["LockError"], cause), example["locked"](client, "job", ttl_ms, 0):
                     pass
 

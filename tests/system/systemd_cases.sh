@@ -18,12 +18,12 @@ configure() { # LINE...
 prepare() {
     count=$((count + 1))
     redlatch trust --vouch --yes
-    redlatch lock -n -t 1h "held$count" >/dev/null
+    redlatch lock -n -t 1h --max-ttl 1h "held$count" >/dev/null
     redis-cli set other-program "$count" >/dev/null
 }
 
 status_of_lock() {
-    redlatch lock -q -n -t 1h "$1" >/dev/null && echo 0 || echo $?
+    redlatch lock -q -n -t 1h --max-ttl 1h "$1" >/dev/null && echo 0 || echo $?
 }
 
 check() { # resumed|grace|either, WHAT
@@ -118,13 +118,13 @@ for seconds in 5 35; do
 done
 sed -i '/^key-load-delay/d' /etc/redis/redis.conf
 
-# As the manual says for strict clients, both commands get their config file, and keep --urls.
+# As the manual says, both commands get their config file, and keep --urls.
 sed -i '/^Exec.*--urls/s|$| --config /etc/redlatch/locks.conf|' $drop_ins/redlatch.conf
 [ "$(grep -c '^Exec.*--config' $drop_ins/redlatch.conf)" = 2 ]
 configure
 prepare
 restart resumed "with the clients' config file"
-redlatch lock -n -t 10s --config locks strict >/dev/null
+redlatch lock -n -t 10s --config locks configured >/dev/null
 
 prepare
 printf '%s\n' '[Service]' "ExecStartPost=-/usr/bin/redlatch doctor --quiet --samples 1 --trust strict --urls $REDLATCH_URLS" \

@@ -5,7 +5,7 @@
 set -euo pipefail
 [ "$(cat /run/systemd/container)" = redlatch-test ] || exit 2
 export PATH=/usr/sbin:/usr/bin
-ttl=10 # seconds, as in the unit
+ttl=15 # seconds, the default of elect
 trap '[ $? = 0 ] || journalctl --no-pager -n 20 -u mailer -u network -u redis-server' EXIT
 
 fail() {

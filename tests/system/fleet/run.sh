@@ -123,6 +123,7 @@ queue_entries() {
 }
 
 servers_start 1 unix
+servers_vouch ''
 older=${old:+old}
 run_round control "$(servers_urls)" 1 ours node5 unlocked
 [ "$counter" -lt "$sum" ] || { echo "FAIL control: a contender without the lock lost no update"; failed=1; }
@@ -134,9 +135,8 @@ entries_before=$(queue_entries)
 judge queue "$(servers_urls)" queue queue queue queue queue queue "${older:-ours}"
 entries=$(($(queue_entries) - entries_before))
 [ $((4 * entries)) -ge "$sum" ] || { echo "FAIL queue: only $entries queue entries for $sum turns"; failed=1; }
-# shellcheck disable=SC2086
-redis-cli ${SERVER_CLI[0]} flushall >/dev/null # three new servers: beside an old one, two new ones would have a grace period
 servers_start 2 unix
+servers_vouch ''
 # shellcheck disable=SC2086
 judge three-servers "$(servers_urls)" ours queue queue $older node5 node5 node4
 exit $failed

@@ -112,7 +112,7 @@ class Nginx:
 
 
 def checks(directory):
-    project = build("nginx", directory, edit=("30000, MAX_HOLD_MS = 60000", "20000, MAX_HOLD_MS = 12000"))
+    project = build("nginx", directory, edit=("35000, MAX_HOLD_MS = 60000", "20000, MAX_HOLD_MS = 12000"))
     expect(b"__assert_fail" not in (project / "ngx_http_redlatch_module.so").read_bytes(), "the module has assertions")
     yield "it builds with nginx's flags"
     with contextlib.ExitStack() as stack:

@@ -33,6 +33,7 @@ TABLE = [
 class Locks:
     def __init__(self, stack):
         self.tool, self.env = Path(sys.argv[1]).resolve(), {"REDLATCH_URLS": stack.enter_context(Servers(1)).urls}
+        output(self.tool, "trust", "--vouch", "--yes", "--node-timeout=30s", env=self.env)
 
     def take(self, label, name="invoice-42"):
         """Waits until the last holder's lease has run out, since nobody renews or releases these locks."""
