@@ -24,7 +24,6 @@ from fixtures import (
     check_claims,
     servers,
     until,
-    used_servers,
 )
 from runner import case, case_with, main
 
@@ -64,7 +63,7 @@ def distant_waiter_gets_a_head_start():
 @case
 def looping_client_leaves_turns_to_a_distant_waiter():
     """With the default pause, and a round trip of 2 ms."""
-    nodes = used_servers(1)
+    nodes = servers(1)
     clients = [Client(nodes, fence=QUORUM), Client([Proxy(nodes[0], 0.001)], "full", fence=QUORUM)]
     clients[0]("contend 1 60000 10 0")
     await_turns(clients[:1], 1)
@@ -119,9 +118,9 @@ def other_threads_do_not_starve_a_holder(others):
 
 @case_with([1, QUORUM, STRICT], [3, NODE, AUTO], [5, QUORUM, AUTO], [5, NODE, STRICT])
 def mixed_fleet_through_faults(count, fence, trust):
-    """The storm has more faults, but neither a designated server nor "auto". That needs a server that keeps its canary."""
-    nodes = used_servers(count, "--appendonly", "yes" if trust == AUTO else "no")
-    options = {"fence": fence, "trust": trust, "node_timeout_ms": 250, "retry_max_ms": 5}
+    """The storms have more faults, but no designated server."""
+    nodes = servers(count)
+    options = {"fence": fence, "trust": trust, "max_ttl_ms": 400, "node_timeout_ms": 250, "retry_max_ms": 5}
     clients = [Client(nodes, edition, **options) for edition in ("lite", EDITION, "full")]
     for client in clients:
         client("contend 1 400 30 40")

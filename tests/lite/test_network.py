@@ -31,7 +31,6 @@ from fixtures import (
     ports,
     servers,
     until,
-    used_servers,
 )
 from runner import Skip, case, lite_only, main, skip_program
 
@@ -68,7 +67,7 @@ def contenders(nodes, *editions):
 
 @case
 def dead_host_under_contention():
-    nodes = used_servers(3)
+    nodes = servers(3)
     clients = contenders(nodes, EDITION, EDITION)
     await_turns(clients, 2)
     drop(f"tcp dport {nodes[0].port}")
@@ -83,7 +82,7 @@ def dead_host_under_contention():
 
 @case
 def packet_loss():
-    clients = contenders(used_servers(3), "lite", EDITION, "full")
+    clients = contenders(servers(3), "lite", EDITION, "full")
     drop("numgen random mod 100 < 5")
     until(lambda: dropped() > 60, 60)
     await_turns(clients, 3)

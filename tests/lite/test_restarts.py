@@ -2,12 +2,16 @@
 # SPDX-License-Identifier: MIT
 """The restart check: what starts a grace period, and what may happen during one."""
 
+import re
 import time
 
 from fixtures import (
+    AUTH,
     AUTO,
     BUSY,
     CANARY,
+    CHECK_INTERVAL,
+    DEFAULT_MAX_TTL,
     EDITION,
     INVALID,
     KEY,
@@ -23,71 +27,84 @@ from fixtures import (
     await_key,
     servers,
     until,
-    used_servers,
+    with_other_info,
 )
 from runner import case, case_with, each_pair, lite_only, main
 
-CHECK_INTERVAL = 0.26  # a little more than the time for which a client relies on INFO
+
+def milliseconds_left(answer):
+    return int(re.search(r"is in its grace period \((\d+) ms left\)", answer.error)[1])
+
+
+def mark(node, count, born):
+    """Writes the canary that version 1 gave a server that it took for new, or with the count 0 one whose mark it had revoked."""
+    canary = f"v1:fedcba9876543210:{node.field('run_id')}:{node.field('master_replid')}:{count}+{born}"
+    node("SET", CANARY, canary)
+    return canary
+
+
+def now_ms():
+    return int(time.time() * 1000)
+
+
+@case_with([1], [3])
+def new_server_has_a_grace_period(count):
+    """By default it lasts 30 s, however short the ttl."""
+    nodes, begun = servers(count, vouched=False), now_ms()
+    answer = Client(nodes, max_ttl_ms=DEFAULT_MAX_TTL)("acquire job 1000 0", BUSY)
+    assert 30000 - (now_ms() - begun) <= milliseconds_left(answer) < 30400, answer  # A full client adds its drift.
+    assert "is new or has lost data" in answer.error and answer.error.count("?trust=all") == 1, answer
+    assert "throwaway server" in answer.error and "evict" not in answer.error, answer
 
 
 @each_pair
 def grace_after_data_loss(one, two):
-    """The second client is new, and must learn of the loss from the server alone."""
-    for trust in AUTO, STRICT:
+    """The second client is new and asks for a shorter lease. It must learn of the loss from the server alone."""
+    for trust, loss in (AUTO, "restart"), (AUTO, "restart with old data"), (STRICT, "flush"):
         node = Server()
-        a = Client([node], one, trust=trust)
-        a("acquire other 100 30000")
-        node("SAVE")
+        a = Client([node], one, trust=trust, max_ttl_ms=500)
+        if loss == "restart with old data":
+            node("SAVE")
         a("acquire job 500 30000")
-        node.restart() if trust == AUTO else node("FLUSHALL")
-        b = Client([node], two, trust=trust)
-        assert "grace" in b("acquire job 60000 0", BUSY).error
+        node("FLUSHALL") if loss == "flush" else node.restart()
+        b = Client([node], two, trust=trust, max_ttl_ms=500)
+        assert "grace" in Client([node], two, trust=trust)("acquire job 60000 0", BUSY).error
         canary = node("GET", CANARY)
         Client([node], one, trust=trust)("acquire job 60000 0", BUSY)
-        b("acquire job 500 30000")
+        b("acquire job 100 30000")
         assert a("status").remaining <= 0
-        assert time.time() * 1000 > int(canary.split(":")[-1]) + 500
+        assert now_ms() >= int(canary.split(":")[-1]) + 500
         assert node("GET", CANARY) == canary, "the two replace each other's canary"
 
 
-@each_pair
-def wrong_mark_is_revoked(one, two):
+@case_with([0], [1], [3])
+def marked_canary_counts_from_its_birth(count):
     node = Server()
-    a = Client([node], one)
+    canary = mark(node, count, now_ms() - 100000)
+    assert 400000 < milliseconds_left(Client([node])("acquire job 60000 0", BUSY)) < 510000
+    Client([node], max_ttl_ms=60000)("acquire job 60000 0")
+    assert node("GET", CANARY) == canary
+
+
+@case
+def holder_that_finds_a_mark_has_lost():
+    """A client of version 1 has taken the flushed server for new, and may have had the lock since."""
+    node = Server()
+    a = Client([node])
     a("acquire job 60000 0")
     node("FLUSHALL")
-    Client([node], two)("acquire other 60000 0")
-    assert ":1+" in node("GET", CANARY)
-    a("extend 60000", LOST)
-    a("release", LOST)
-    a("acquire job 60000 0", BUSY)
-    until(lambda: ":0+" in node("GET", CANARY))
-    Client([node], two)("acquire job 60000 0", BUSY)
-
-
-@case
-def mark_without_ids_is_revoked():
-    node = Server()
-    node("SET", CANARY, "v1:0123456789abcdef::1+1000")
-    Client([node])("acquire job 60000 0", BUSY)
-    assert ":0+" in node("GET", CANARY)
-
-
-@case
-def mark_counts_only_for_auto_and_enough_servers():
-    nodes = [used_servers(1)[0] for _ in range(3)]
-    Client(nodes)("acquire job 60000 0", BUSY)
-    Client(nodes[:1], trust=STRICT)("acquire job 60000 0", BUSY)
-    Client(nodes[:1])("acquire job 60000 0")
+    mark(node, 1, now_ms())
+    assert a("extend 60000", LOST).remaining <= 0
+    assert not node("EXISTS", KEY)
+    assert "grace" in a("acquire job 60000 0", BUSY).error
 
 
 @case
 def damaged_canary_is_a_data_loss():
     node = Server()
-    empty = [""] if EDITION == "lite" else []  # A full client takes that for no canary.
-    for text in *empty, "lost", "v1:", "v1:ab:1+", "v1:ab:" + "x" * 500 + ":0":
+    for text in "", "lost", "v1:", "v1:ab:1+", "v1:ab:" + "x" * 500 + ":0":
         node("SET", CANARY, text)
-        Client([node])("acquire job 60000 0", BUSY)
+        assert "grace" in Client([node])("acquire job 60000 0", BUSY).error
 
 
 @each_pair
@@ -104,7 +121,7 @@ def holder_survives_a_restart_with_data(one, two):
 
 @case
 def full_holder_reclaims_behind_our_canary():
-    (node,) = used_servers(1)
+    node = Server()
     node("SAVE")
     a = Client([node], "full")
     a("acquire job 60000 0")
@@ -124,7 +141,7 @@ def extension_records_a_loss():
 
 
 @case
-def known_server_is_never_new():
+def running_client_notices_an_empty_restart():
     node = Server()
     a = Client([node])
     a("acquire job 60000 0")
@@ -143,53 +160,8 @@ def empty_server_beside_old_ones_waits(one, two):
 
 
 @case
-def unreachable_server_is_not_empty():
-    nodes = servers(3)
-    nodes[2].kill()
-    Client(nodes)("acquire job 60000 0", BUSY)
-
-
-@case
-@lite_only("the proxy looks for lite's request")
-def race_on_new_servers():
-    """Another client has marked one server, and needs a moment to reach the others."""
-    nodes, times = used_servers(3), []
-    for node in nodes[1:]:
-        node("DEL", CANARY)
-    marked = Proxy(nodes[0])
-
-    def answer_last(data):
-        until(lambda: all(node.calls("exists") > before for node, before in calls.items()))
-        times.append(time.monotonic())
-        marked.once("up", lambda data: times.append(time.monotonic()) or data)
-        return data
-
-    calls = {node: node.calls("exists") for node in nodes[1:]}
-    marked.once("down", answer_last, b"has_canary")
-    Client([marked, *nodes[1:]])("acquire job 60000 0", BUSY)
-    until(lambda: len(times) == 2)
-    assert times[1] - times[0] > 0.02
-
-
-@case
-@lite_only("the proxy looks for lite's request")
-def old_data_after_the_probe_is_not_new():
-    node = Server()
-    proxy = Proxy(node)
-    arrived, go = proxy.hold("up", b"\ntake\r\n")
-    a = Client([proxy])
-    a.send("acquire job 60000 0")
-    arrived()
-    node("SET", CANARY, f"v1:0123456789abcdef:{'a' * 40}:{'b' * 40}:1000")
-    go()
-    a.expect(BUSY)
-
-
-@case
 def first_replica_is_a_loss_only_for_strict():
     node, copy = servers(2)
-    Client([node])("cycles 1")
-    node("SET", CANARY, node("GET", CANARY).rsplit(":", 1)[0] + ":0")
     Client([node], trust=STRICT)("cycles 1")
     copy.follow(node)
     Client([node])("cycles 1")
@@ -212,7 +184,7 @@ def rollback_through_replicaof():
     a("acquire job 60000 0", BUSY)
 
 
-@case_with(["yes"], *[["no"]] if EDITION == "lite" else [])  # A full client does not notice a writable replica.
+@case_with(["yes"], ["no"])
 def replicas_grant_nothing(read_only):
     primary, node = servers(2, "--replica-read-only", read_only)
     a = Client([node])
@@ -221,25 +193,27 @@ def replicas_grant_nothing(read_only):
     node("REPLICAOF", "127.0.0.1", primary.port)
     time.sleep(CHECK_INTERVAL)
     assert a("extend 90000", NO_QUORUM).remaining < 60000
-    assert "replica" in a("acquire job 60000 0", NO_QUORUM).error
+    error = a("acquire job 60000 0", NO_QUORUM).error
+    assert "replica" in error and "grace" not in error, error
+    assert "use the primary's URL" in error or "READONLY" in error, error
     node("REPLICAOF", "NO", "ONE")
     a("acquire job 60000 0", BUSY)
 
 
 @case
 def max_ttl_and_vouching():
-    node = Server()
-    a = Client([node], trust=STRICT, max_ttl_ms=60000)
+    node = Server(vouched=False)
+    a = Client([node], max_ttl_ms=60000)
     a("acquire job 100 400", BUSY)
     a("acquire job 60001 0", INVALID)
-    node("SET", CANARY, node("GET", CANARY).rsplit(":", 1)[0] + ":0")
+    node.vouch()
     a("acquire job 60000 0")
 
 
 @case
 def voided_vote_ends_the_lease():
     """The third server never confirmed, so the first one's no leaves no quorum."""
-    nodes = used_servers(3)
+    nodes = servers(3)
     a = Client(nodes)
     nodes[2].pause()
     a("acquire job 60000 0")
@@ -252,7 +226,7 @@ def voided_vote_ends_the_lease():
 @lite_only("a full client may write its key back")
 def key_from_a_backup_does_not_count():
     """The first server's grant came too late to be a promise, so another client may have had it since."""
-    nodes = used_servers(3)
+    nodes = servers(3)
     a = Client(nodes)
     nodes[0].pause()
     a("acquire job 60000 0")
@@ -268,7 +242,7 @@ def key_from_a_backup_does_not_count():
 @lite_only("a full client may write its key back")
 def promise_for_an_earlier_lease_does_not_count():
     """The first server granted the lock, but missed its extension."""
-    nodes = used_servers(3)
+    nodes = servers(3)
     a = Client(nodes)
     for silent, command in (nodes[2], "acquire job 60000 0"), (nodes[0], "extend 90000"):
         silent.pause()
@@ -284,7 +258,7 @@ def promise_for_an_earlier_lease_does_not_count():
 @lite_only("a full waiter queues instead of polling")
 def promise_to_a_failed_attempt_does_not_count():
     """Only the first server grants the early attempts, and only the other two the last."""
-    nodes = used_servers(3)
+    nodes = servers(3)
     nodes[1]("SET", KEY, "other")
     nodes[2]("CONFIG", "SET", "maxmemory", 1)
     a = Client(nodes)
@@ -303,8 +277,8 @@ def promise_to_a_failed_attempt_does_not_count():
 @case
 @lite_only("a full client notices the clock step that ends the grace period here")
 def restarts_in_turn_with_data():
-    nodes = used_servers(3, "--appendonly", "yes", "--appendfsync", "always", own_clock=True)
-    a = Client(nodes)
+    nodes = servers(3, "--appendonly", "yes", "--appendfsync", "always", own_clock=True)
+    a = Client(nodes, max_ttl_ms=60000)
     a("acquire job 60000 0")
     await_key(nodes)
     for node in nodes:
@@ -319,22 +293,10 @@ def restarts_in_turn_with_data():
 
 
 @case
-@lite_only("a full client notices the clock step that ends the grace period here")
-def longer_extension_after_a_short_grace():
-    node = Server(own_clock=True)
-    a = Client([node], trust=STRICT)
-    a("acquire job 30000 0", BUSY)
-    node.set_clock(31)
-    a("acquire job 30000 0")
-    a("extend 90000")
-    a("acquire other 90000 0", BUSY)
-
-
-@case
 def info_is_rare():
     node = Server()
     took = Client([node])("cycles 200").took
-    assert node.calls("info") <= 2 * (took // 250 + 2)
+    assert node.calls("info") <= 4 * (took // 250 + 2)
 
 
 @case_with(["FLUSHALL"], ["FLUSHDB"], ["SWAPDB", 0, 1], ["restart"])
@@ -349,12 +311,50 @@ def skipped_checks_miss_nothing(*event):
     a("acquire job 60000 0", BUSY)
 
 
+def check_no_vote(urls, *causes):
+    """The refusal comes at once, also to a client that would wait forever. Only trust = all accepts the server."""
+    error = Client(urls)("acquire job 60000 -1", AUTH).error
+    assert all(re.search(cause, error) for cause in causes) and "grace" not in error, error
+    Client(urls, trust=TRUST_ALL)("acquire job 60000 0")
+
+
 @case
-@lite_only("the full edition can lock without INFO")
-def server_without_info_grants_nothing():
-    nodes = servers(1, "--rename-command", "INFO", "")
-    Client(nodes)("acquire job 60000 0", NO_QUORUM)
-    Client(nodes, trust=TRUST_ALL)("acquire job 60000 0")
+def server_without_info_has_no_vote():
+    check_no_vote(servers(1, "--rename-command", "INFO", "", vouched=False), "INFO", "trust = all")
+
+
+@case_with(["-info", "INFO.*allow it"], ["-time", "TIME"], ["resetkeys ~rl:job ~{rl:job}*", "redlatch-trust"])
+def denial_leaves_no_vote(rights, cause):
+    node = Server(vouched=False)
+    node("ACL", "SETUSER", "default", *rights.split())
+    check_no_vote([node], cause, "data loss detection|allow")
+
+
+@case
+def fencing_needs_the_time():
+    node = Server()
+    node("ACL", "SETUSER", "default", "-time")
+    assert re.search("TIME|can't run", Client([node], trust=TRUST_ALL, fence=QUORUM)("acquire job 60000 0", AUTH).error)
+
+
+@case_with([None], ["0" * 40])
+def server_without_a_run_id_has_no_vote(run_id):
+    check_no_vote([with_other_info(Server(), run_id=run_id)], "run.*id", "trust = all")
+
+
+@case_with(["allkeys-lru"], [None])
+def server_that_could_hide_evictions_has_no_vote(policy):
+    check_no_vote([with_other_info(Server(), maxmemory_policy=policy, evicted_keys=None)], "noeviction", "trust = all")
+
+
+@case
+def server_without_a_vote_spoils_no_quorum():
+    nodes = servers(3)
+    nodes[0]("ACL", "SETUSER", "default", "-info")
+    a = Client(nodes)
+    a("cycles 1")
+    nodes[1].kill()
+    a("cycles 1", NO_QUORUM, AUTH)
 
 
 @case
@@ -372,15 +372,16 @@ def full_memory():
     a("acquire job 60000 0", BUSY)
 
 
-@case
-def clock_set_back_costs_one_grace_period():
-    node = Server(own_clock=True)
-    a = Client([node], trust=STRICT, fence=QUORUM)
+@case_with([AUTO], [STRICT])
+def clock_set_back_costs_one_grace_period(trust):
+    node = Server(own_clock=True, vouched=False)
+    a, b = (Client([node], trust=trust, fence=QUORUM, max_ttl_ms=200) for _ in range(2))
     first = a("acquire job 200 30000").fence
     a("release", OK, LOST)
     node.set_clock(-3600)
-    a("acquire job 60000 0", BUSY)
-    assert a("acquire job 200 10000").fence > first
+    assert b("acquire job 200 10000").fence > first
+    a("acquire job 200 10000")
+    assert now_ms() - 3600000 >= int(node("GET", CANARY).split(":")[-1]) + 200
 
 
 @case

@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""An eviction is a data loss, and the canary's stamp records it."""
+
+import re
+import time
+
+from fixtures import BUSY, CANARY, CHECK_INTERVAL, EDITION, KEY, Client, Server, servers, until, with_other_info
+from runner import case, case_with, each_pair, main
+
+EVICTING = ("--maxmemory-policy", "volatile-lru")
+
+
+def evict(node):
+    """Evicts every key that expires, which spares the canary."""
+    node("SET", "cached", "x", "EX", 600)
+    node("CONFIG", "SET", "maxmemory", 1)
+    until(lambda: "expires=0" in node("INFO", "keyspace"))
+    node("CONFIG", "SET", "maxmemory", 0)
+
+
+@case_with([1], [3])
+def server_with_spare_memory_just_works(count):
+    Client(servers(count, *EVICTING, "--maxmemory", "1gb"))("cycles 20")
+
+
+@case
+def eviction_is_seen_at_once():
+    """The rival has just checked the server, which has then evicted nothing, one key or ten."""
+    for earlier in 0, 1, 10:
+        node = Server(*EVICTING, own_clock=True)
+        for _ in range(earlier):
+            evict(node)
+        node.vouch()
+        a, b = Client([node]), Client([node])
+        a("acquire job 60000 0")
+        b("cycles 1")
+        checked = time.monotonic()
+        for i in range(max(9 * earlier - 2, 0)):  # The new count begins with the digits of the old one.
+            node("SET", i, "x", "EX", 600)
+        evict(node)
+        assert not node("EXISTS", KEY)
+        node.set_clock(checked - time.monotonic())  # however long that took, the last check looks recent
+        error = b("acquire job 60000 0", BUSY).error
+        assert re.search(r"grace period \(\d+ ms left\)", error) and re.search("evicted keys.*noeviction", error), error
+        assert "?trust=all" not in error, error
+
+
+@each_pair
+def each_eviction_costs_one_grace_period(one, two):
+    node = Server(*EVICTING)
+    for first, second in (one, two), (two, one):
+        holder = Client([node], first, max_ttl_ms=500)
+        holder("acquire job 500 30000")
+        evict(node)
+        Client([node], first)("acquire job 60000 0", BUSY)
+        canary = node("GET", CANARY)
+        assert canary.startswith(f"v1:e71c{int(node.field('evicted_keys')):08}"), canary
+        Client([node], second, max_ttl_ms=500)("acquire job 100 30000")
+        assert holder("status").remaining <= 0
+        assert node("GET", CANARY) == canary, "the two replace each other's canary"
+
+
+@case
+def change_of_policy_is_noticed():
+    node = Server()
+    a = Client([node])
+    a("acquire job 60000 0")
+    node("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+    evict(node)
+    node("CONFIG", "SET", "maxmemory-policy", "noeviction")
+    time.sleep(CHECK_INTERVAL)
+    assert "evicted" in a("acquire job 60000 0", BUSY).error
+
+
+@case
+def count_that_was_reset_is_a_loss():
+    """The reset may hide further evictions."""
+    node = Server(*EVICTING)
+    evict(node)
+    node.vouch()
+    a = Client([node])
+    a("cycles 1")
+    node("CONFIG", "RESETSTAT")
+    a("cycles 1", BUSY)
+
+
+@case_with([123456789012, "v1:e71c56789012"], [300000007, "v1:e71c00000007"], [300000000, "v1:(?!e71c0{8})"])
+def stamp_has_the_last_eight_digits(count, beginning):
+    node = Server(*EVICTING, vouched=False)
+    proxy, canaries = with_other_info(node, evicted_keys=count), set()
+    for edition in EDITION, "lite", "full":
+        Client([proxy], edition)("cycles 1", BUSY)
+        canaries.add(node("GET", CANARY))
+    assert len(canaries) == 1 and re.match(beginning, *canaries), canaries
+
+
+@case_with([{"evicted_keys": None}], [{"maxmemory_policy": None}])
+def policy_or_count_is_enough(fields):
+    Client([with_other_info(Server(), **fields)])("cycles 3")
+
+
+main()
