@@ -11,7 +11,7 @@
 
 #include <pthread.h>
 
-enum { LEASE = 30000 };
+enum { LEASE = 60000 };
 
 static ts_servers cluster;
 static char one_url[128], three_urls[384];
@@ -85,6 +85,7 @@ static rl_client *connected(const char *urls, enum rl_fence fence)
     rl_report *report;
 
     rl_options_init(&options);
+    options.max_ttl_ms = INT64_C(5) * LEASE;
     options.node_timeout_ms = SOON;
     options.fence = fence;
     ts_equal(rl_client_new(urls, &options, &client, NULL), RL_OK);

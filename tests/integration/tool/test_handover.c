@@ -1168,7 +1168,8 @@ static int restart_before_the_replica(const char *more)
 static void a_primary_that_needs_a_replica_resumes(void **state)
 {
     (void)state;
-    sentinel(.replicas = 1, .args = (const char *[]){"--save", "3600", "1", "--min-replicas-to-write", "1", NULL});
+    sentinel(.replicas = 1, .unvouched = true,
+             .args = (const char *[]){"--save", "3600", "1", "--min-replicas-to-write", "1", NULL});
     check_outcome(restart_before_the_replica("") == 0);
     expect_no_grace_period();
 }

@@ -41,7 +41,7 @@ static int count_in_output(const char *text)
 static void operands_are_not_misread(void **state)
 {
     (void)state;
-    ts_equal(run_tool("lock", "job", "-t", "1h30m"), 0);
+    ts_equal(run_tool("lock", "job", "-t", "1h30m", "--max-ttl", "2h"), 0);
     ts_between(ts_pttl(server, "rl:job"), 5000000, 5400000);
     says("", "status", "job", "-q");
     ts_equal(output_end, 0);
@@ -53,7 +53,8 @@ static void operands_are_not_misread(void **state)
     expect(64, "NAME", "run", "-c", "--", "echo hi");
     expect(64, "commas", "status", "--urls", ts_server_url(server), "redis://other", "job");
     expect(64, "twice", "status", "--urls", ts_server_url(server), "--urls", "unix:///other", "job");
-    says("300000\n", "run", "-t", "5 min", "-s", "sigterm", "--fence", "None", "other", "printenv", "REDLATCH_TTL_MS");
+    says("300000\n", "run", "--max-ttl", "5m", "-t", "5 min", "-s", "sigterm", "--fence", "None", "other", "printenv",
+         "REDLATCH_TTL_MS");
     expect(64, "commas", "run", "--urls", "tcp://127.0.0.1:x", "tcp://127.0.0.1:y", "true");
     says("", "run", "--urls", ts_server_url(server), "tcp://name", "true");
     expect(64, "invalid duration", "run", "-t", "1m30", "other", "true");
@@ -90,7 +91,7 @@ static void spellings_of_flock(void **state)
     ts_set_px(server, "rl:flock", DIGITS, 0);
     expect(75, "held", "run", "--nb", "flock", "true");
     expect(9, "held", "run", "--nonblocking", "--conflict-exit-code", "9", "flock", "true");
-    expect(9, "held", "--conflict-exit-code", "9", "lock", "-et", "1m", "--nb", "flock");
+    expect(9, "held", "--conflict-exit-code", "9", "lock", "-et", "30s", "--nb", "flock");
     ts_del(server, "rl:flock");
 }
 
@@ -101,6 +102,8 @@ static void urls_of_redis_plus_plus(void **state)
 
     (void)state;
     ts_ok(own, "ACL SETUSER app on >word ~* +@all");
+    ts_ok(own, "SELECT 1");
+    ts_vouch(own, "rl:");
     snprintf(
         urls, sizeof urls,
         "REDLATCH_URLS=tcp://127.0.0.1:%d?user=app&password=word&db=1&keep_alive=true&connect_timeout=100ms&socket_timeout=50ms"
@@ -279,11 +282,8 @@ static void names_the_cause(void **state)
     static const char *const no_time[] = {"--rename-command", "TIME", "", NULL};
     ts_server *old = ts_server_start(no_time);
     (void)state;
-    expect(69, "TIME", "run", "--urls", ts_server_url(old), "job", "true");
-    struct tool tool = start("elect", "--urls", ts_server_url(old), "job", "true");
-    await_text(&tool, "TIME");
-    kill(tool.child.pid, SIGTERM);
-    ts_equal(end_of(&tool), -SIGTERM);
+    expect(77, "TIME", "run", "--urls", ts_server_url(old), "job", "true");
+    expect(77, "TIME", "elect", "--urls", ts_server_url(old), "job", "true");
     ts_server_stop(old);
 
     ts_command(server, "ACL SETUSER app on >word ~app:* +@all");
@@ -325,9 +325,9 @@ static void clusters(void **state)
     ts_command(nodes.at[0], "CLUSTER MEET 127.0.0.1 %d", ts_server_port(nodes.at[1]));
     for (int i = 0; i < 3; i++)
         ts_check(ts_eventually(SOON, cluster_is_up, nodes.at[i]), "node %d is not up", i);
-    expect(1, "only shard", "doctor", "--samples", "1", "--urls", ts_server_url(nodes.at[2]));
+    expect(0, "only shard", "doctor", "--samples", "1", "--urls", ts_server_url(nodes.at[2]));
     *strrchr(nodes.urls, ',') = '\0';
-    expect(69, "Redis Cluster", "run", "--urls", nodes.urls, "job", "true");
+    expect(77, "Redis Cluster", "run", "--urls", nodes.urls, "job", "true");
     ts_servers_stop(&nodes);
 }
 
@@ -345,7 +345,8 @@ static void tls_and_sentinel(void **state)
         "    -addext subjectAltName=DNS:name 2>/dev/null || exit 77\n"
         "\"$server\" --port 0 --bind 127.0.0.1 --unixsocket t --save '' --tls-port $1 --tls-cert-file crt --tls-key-file key \\\n"
         "    --tls-ca-cert-file crt >/dev/null & pids=\"$pids $!\"\n"
-        "ready t; at=127.0.0.1:$1; ours='--cert-file crt --key-file key'; tool run -n --urls redis://$at job true\n"
+        "ready t; tool trust --vouch --yes --urls \"unix://$PWD/t\"\n"
+        "at=127.0.0.1:$1; ours='--cert-file crt --key-file key'; tool run -n --urls redis://$at job true\n"
         "tool run -n --urls rediss://$at --ca-file crt $ours --server-name name --min-version 1.3 job echo by-flags\n"
         "tool run -n --urls rediss://$at --ca-file crt $ours job true; echo wrong-host=$?\n"
         "printf 'ca_file = crt\\ncert_file = crt\\nkey_file = key\\nverify = chain\\n' >conf\n"
@@ -376,11 +377,11 @@ static void doctor_groups_and_hides_nothing(void **state)
     ts_servers three;
     (void)state;
     ts_servers_start(&three, 3, args);
-    expect(0, "waiters poll", "doctor", "--samples", "1", "--urls", three.urls);
+    expect(1, "waiters poll", "doctor", "--trust=all", "--samples", "1", "--urls", three.urls);
     ts_equal(count_in_output("appendfsync is not always"), 1);
     ts_equal(count_in_output("server started"), 1);
     ts_check(count_in_output(", 127.0.0.1:") >= 4, "%s", output);
-    expect(0, "waiters poll", "doctor", "--samples", "1", "--urls", three.urls, "--json");
+    expect(1, "waiters poll", "doctor", "--trust=all", "--samples", "1", "--urls", three.urls, "--json");
     ts_equal(count_in_output("appendfsync is not always"), 3);
     ts_servers_stop(&three);
 }
