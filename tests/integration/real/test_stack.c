@@ -326,6 +326,7 @@ static void measure(const char *where, const char *urls, const rl_tls *tls, ts_s
 
     rl_options_init(&scene.options);
     scene.options.node_timeout_ms = SOON;
+    scene.options.max_ttl_ms = 4 * (int64_t)LONG;
     scene.options.tls = tls;
     if (rl_client_new(urls, &scene.options, &scene.client, NULL) == RL_E_UNSUPPORTED) { /* a build without this topology */
         rl_report_free(scene.report);

@@ -28,6 +28,7 @@ inline int stop(void **)
 inline redlatch::Client client(const char *url = ts_server_url(server), redlatch::Options options = {})
 {
     options.node_timeout_ms = 5000; /* the machine may be busy */
+    options.max_ttl_ms = 3600000;   /* Some leases must outlast any test. */
     auto opened = redlatch::Client::open(url, options);
     ts_check(bool(opened), "open: %s", opened.message());
     return std::move(*opened);

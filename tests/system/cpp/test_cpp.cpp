@@ -502,6 +502,7 @@ static void an_async_handle_is_released(void **)
     };
 
     options.node_timeout_ms = 5000;
+    options.max_ttl_ms = request.ttl_ms;
     request.renew = 1;
     ts_equal(rl_async_open(ts_server_url(server), &options, &async, nullptr), RL_OK);
     ts_equal(rl_async_acquire(async, &request, acquired, &lock, nullptr), RL_OK);

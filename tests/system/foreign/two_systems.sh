@@ -33,7 +33,7 @@ for kind in enabled disabled; do
         "-Wl,-rpath-link=/foreign/$kind"
     for how in static carried; do
         status=0
-        LD_LIBRARY_PATH=/foreign/$kind:$dir "$dir/${how}_$kind" "unix://$dir/socket" || status=$?
+        LD_LIBRARY_PATH=/foreign/$kind:$dir "$dir/${how}_$kind" "unix://$dir/socket?trust=all" || status=$?
         echo "hiredis $1 $([ "$kind" = enabled ] && echo hidden || echo open), another one $how: exit $status"
         [ "$status" = "$want" ] || failed=1
     done
