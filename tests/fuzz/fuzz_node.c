@@ -17,6 +17,7 @@
 
 #define CLOCK "*2\r\n$1\r\n1\r\n$1\r\n0\r\n"
 #define CANARY "$23\r\nv1:0123456789abcdef:r:0\r\n"
+#define NO_EVICTIONS "$18\r\n\r\nevicted_keys:0\r\n\r\n"
 
 enum { NODES = 3, SLOTS = 4, MOST_FDS = 512, FIRST_FD = 100, MOST_STEPS = 4000 };
 
@@ -478,6 +479,9 @@ static void well_formed(int fd)
         (CLOCK "$-1\r\n"),
         "$33\r\nv1:0123456789abcdef:r:3+1000 1000\r\n",
         "$31\r\n1000000 v1:0123456789abcdef:r:0\r\n",
+        (NO_EVICTIONS CLOCK CANARY), /* eviction: a proof, a loss, a new canary */
+        ("$18\r\n\r\nevicted_keys:7\r\n\r\n" CLOCK CANARY),
+        "$31\r\nv1:e71c00000007cdef:r:1000 1000\r\n",
     };
     const char *reply = replies[byte() % (sizeof replies / sizeof *replies)];
 
@@ -489,11 +493,20 @@ static const struct rli_env *env(void)
     return &((const struct rli_client *)(const void *)async)->env; /* it begins with its client */
 }
 
+/* The replies to INFO server and replication, GET, TIME, the canary's script, and INFO memory and stats. */
+static int describe_data(char *to, bool empty, bool may_evict)
+{
+    return sprintf(to, "$8\r\nrun_id:r\r\n$0\r\n\r\n%s" CLOCK "%s%s" NO_EVICTIONS, empty ? "$-1\r\n" : CANARY,
+                   empty ? "$5\r\n 1000\r\n" : "$28\r\nv1:0123456789abcdef:r:0 1000\r\n",
+                   may_evict ? "$0\r\n\r\n" : "$31\r\n\r\nmaxmemory_policy:noeviction\r\n\r\n");
+}
+
 /* A connect succeeds, and the handshake with it. */
 static void greet(uint32_t node)
 {
     static char answers[NODES][512];
-    static const char ok[] = "+OK\r\n", names[] = "+OK\r\n$18\r\nid=12 addr=1.1.1.1\r\n", hello[] = "%1\r\n+proto\r\n:3\r\n";
+    static const char ok[] = "+OK\r\n", names[] = "+OK\r\n$18\r\nid=12 addr=1.1.1.1\r\n";
+    static const char hello2[] = "*2\r\n+proto\r\n:2\r\n", hello3[] = "%1\r\n+proto\r\n:3\r\n";
     char *to = answers[node];
     int fd = watched[node].fd;
 
@@ -502,12 +515,11 @@ static void greet(uint32_t node)
     links[fd - FIRST_FD].connecting = false;
     poll_node(node);
     turn();
-    to += sprintf(to, "%s%s%s%s", node ? "" : ok, async && env()->queue ? hello : "", node ? "" : ok, names);
-    if (async && env()->trust)
-        to += sprintf(to,
-                      "$8\r\nrun_id:r\r\n$0\r\n\r\n"
-                      "%s" CLOCK,
-                      byte() & 1 ? "$-1\r\n" : CANARY);
+    to += sprintf(to, "%s%s%s%s", node ? "" : ok, async && env()->queue ? hello3 : hello2, node ? "" : ok, names);
+    if (async && env()->trust) {
+        uint8_t how = byte();
+        to += describe_data(to, how & 1, how & 2);
+    }
     for (unsigned i = 0; async && i < RLI_SCRIPTS; i++)
         if (env()->preload[i])
             to += sprintf(to, "$1\r\na\r\n");
