@@ -27,6 +27,13 @@ enum { WATCH_MS = RL_DEFAULT_MAX_TTL_MS + 8000 };
 
 /* ---- The worker for redlatch ----------------------------------------------------------------------------------------------- */
 
+/* The ttl of the planned events is above the default maximum. */
+static int64_t maximum_for(const char *ttl)
+{
+    int64_t ttl_ms = ttl != NULL ? strtol(ttl, NULL, 10) : 0;
+    return ttl_ms > RL_DEFAULT_MAX_TTL_MS ? ttl_ms : 0;
+}
+
 static int run_worker(const char *url)
 {
     rl_lock *locks[2 * NAMES + 1] = {0};
@@ -41,8 +48,7 @@ static int run_worker(const char *url)
         if (strcmp(verb, "connect") == 0) {
             rl_client_free(client);
             client = NULL;
-            int64_t ttl_ms = rest != NULL ? strtol(rest, NULL, 10) : 0;
-            options.max_ttl_ms = ttl_ms > RL_DEFAULT_MAX_TTL_MS ? ttl_ms : 0;
+            options.max_ttl_ms = maximum_for(rest);
             rc = rl_client_new(url, &options, &client, NULL);
         } else if (rest != NULL && strlen(key) > strlen(options.prefix)) {
             const char *name = key + strlen(options.prefix);
