@@ -9,23 +9,34 @@ static rl_client *default_client(const ts_deployment *d, int64_t max_ttl_ms)
     return trusting_up_to(d->url, RL_TRUST_DEFAULT, max_ttl_ms);
 }
 
-/* No lock is asked for until the grace period that the check has started is over. */
+/* No lock is asked for until the grace period that the check has started is over. A client that is connected already learns of the
+ * loss in the middle of its check, and then needs another poll (T3). */
 static void a_check_starts_every_grace_period(bool cluster)
 {
     enum { TTL_MS = 2000, SETTLING_MS = 1000 };
+    enum { NEW, HAS_READ, HAS_CHECKED, KINDS };
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.unvouched = true});
-    rl_client *client = default_client(d, TTL_MS), *patient_client = default_client(d, 600000);
-    char key[64], name[32];
+    char name[32];
 
-    ts_equal(rl_inspect(client, "{b}x", 4, NULL), RL_OK);
-    ts_equal(ts_dbsize(first_primary(d)), 0);
-    ts_equal(rl_client_check(client, NULL), RL_OK);
-    rl_client_free(client);
-    for (int i = 0; i < d->options.shards; i++) {
-        find_canary(d->members[i].server, key);
+    for (int kind = NEW; kind < KINDS; kind++) {
+        rl_client *client = default_client(d, TTL_MS);
+        if (kind == HAS_CHECKED) {
+            ts_equal(rl_client_check(client, NULL), RL_OK);
+        }
+        ts_deployment_reset(d);
+        if (kind == HAS_READ) {
+            ts_equal(rl_inspect(client, "{b}x", 4, NULL), RL_OK);
+            ts_equal(ts_dbsize(first_primary(d)), 0);
+        }
+        ts_equal(rl_client_check(client, NULL), RL_OK);
+        for (int i = 0; i < d->options.shards; i++) {
+            ts_check(*ts_ok(d->members[i].server, "KEYS rl:redlatch-trust*"), "client %d has left shard %d without a canary", kind,
+                     i);
+        }
+        rl_client_free(client);
     }
     ts_sleep_ms((TTL_MS + SETTLING_MS) * 105 / 100);
-    client = default_client(d, TTL_MS);
+    rl_client *client = default_client(d, TTL_MS), *patient_client = default_client(d, 600000);
     for (int i = 0; i < d->options.shards; i++) {
         ts_name_on(d, d->members[i].server, "rl:", "n", 0, name);
         ts_equal(refused(patient_client, name, TTL_MS, 0, NULL), RL_BUSY);
@@ -104,7 +115,9 @@ static void a_longer_lease_fails_at_once(bool cluster)
 }
 
 const struct topology_case default_cases[] = {
-    CASE(a_check_starts_every_grace_period, CLUSTER | QUICK), CASE(a_check_starts_every_grace_period, SENTINEL),
-    CASE(an_old_placeholder_is_a_data_loss, CLUSTER),         CASE(an_eviction_pauses_its_shard, BOTH | QUICK),
-    CASE(a_longer_lease_fails_at_once, BOTH | QUICK),         {0},
+    CASE(a_check_starts_every_grace_period, BOTH | QUICK),
+    CASE(an_old_placeholder_is_a_data_loss, CLUSTER),
+    CASE(an_eviction_pauses_its_shard, BOTH | QUICK),
+    CASE(a_longer_lease_fails_at_once, BOTH | QUICK),
+    {0},
 };
