@@ -232,7 +232,10 @@ static void a_try_lock_on_a_hash_stays_busy(void **state)
 /* A client that trusts all takes the evicted lock, and its release passes the lock to the waiter. Nobody has recorded the loss. */
 static void a_hand_off_does_not_count_after_an_eviction(void **state)
 {
+    rl_options options = defaults();
     (void)state;
+
+    options.reserve_ms = LONG; /* A longer lease would only be reserved. */
     for (int evicts = 0; evicts < 2; evicts++) {
         ts_server *server = ts_server_start((const char *const[]){EVICTING_ARGS, NULL});
         rl_client *careless = patient(ts_server_url(server));
@@ -241,9 +244,10 @@ static void a_hand_off_does_not_count_after_an_eviction(void **state)
         struct call call = {0};
         struct loop loop;
 
-        start_with(&loop, ts_server_url(server), defaults());
+        start_with(&loop, ts_server_url(server), options);
         start_acquire(loop.async, "job", LONG, RL_FOREVER, &call);
         AWAIT(&loop, ts_exists(server, QUEUE));
+        ts_check(strchr(strchr(ts_ok(server, "ZRANGE " QUEUE " 0 0"), '\n'), ' '), "the waiter has asked for no hand-off");
         if (evicts) {
             ts_ok(server, "PERSIST " QUEUE);
             evict(server, "rl:job");

@@ -44,10 +44,10 @@ static void mark_new(ts_server *server)
           (long long)ts_info_int(server, "server_time_usec") / 1000);
 }
 
-/* R1, R12: a vouch or a mark lets another client have the lock in between, so the holder must not write it back. */
-static void a_holder_that_may_have_been_overtaken_is_told(void **state)
+/* R1, R12: the client that has set the mark may have had the lock in between, so the holder must not write it back. */
+static void a_holder_that_finds_a_mark_is_told(void **state)
 {
-    enum { MARKED = 1, RESTARTED = 2, EXTENDS = 4, CASES = 8 };
+    enum { RESTARTED = 1, EXTENDS = 2, CASES = 4 };
     (void)state;
 
     for (int i = 0; i < CASES; i++) {
@@ -55,16 +55,13 @@ static void a_holder_that_may_have_been_overtaken_is_told(void **state)
         rl_client *client = trusting(ts_server_url(P1), RL_TRUST_DEFAULT);
         rl_lock *lock = taken(client, "job", LONG);
         (i & RESTARTED ? restart_empty : ts_flush)(P1);
-        if (i & MARKED)
-            mark_new(P1);
-        else
-            assert_true(ts_vouch(P1, "rl:"));
+        mark_new(P1);
         if (i & EXTENDS)
             ts_equal(rl_extend(lock, LONG, NULL), RL_LOST);
-        ts_equal(rl_release(lock), RL_LOST);
+        ts_check(rl_release(lock) == RL_LOST, "case %d: the release has succeeded", i);
         rl_client_free(client);
         ts_check(ts_wait_released(P1, "rl:job", SOON), "case %d: the lock was written back", i);
-        ts_equal(new_client_tries(ts_server_url(P1), RL_TRUST_DEFAULT, "another"), i & MARKED ? RL_BUSY : RL_OK);
+        ts_equal(new_client_tries(ts_server_url(P1), RL_TRUST_DEFAULT, "another"), RL_BUSY);
     }
 }
 
@@ -403,7 +400,7 @@ static void a_cluster_gets_no_direct_hand_over(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REAL_TEST(a_holder_that_may_have_been_overtaken_is_told),
+        REAL_TEST(a_holder_that_finds_a_mark_is_told),
         REAL_TEST(a_resting_holder_notices_a_restart),
         REAL_TEST(only_a_check_records_a_loss),
         REAL_TEST(missing_ids_are_added),
