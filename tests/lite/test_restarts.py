@@ -195,7 +195,7 @@ def replicas_grant_nothing(read_only):
     assert a("extend 90000", NO_QUORUM).remaining < 60000
     error = a("acquire job 60000 0", NO_QUORUM).error
     assert "replica" in error and "grace" not in error, error
-    assert "use the primary's URL" in error or "READONLY" in error, error
+    assert "use the primary's URL" in error, error
     node("REPLICAOF", "NO", "ONE")
     a("acquire job 60000 0", BUSY)
 
