@@ -119,6 +119,19 @@ static void a_stamp_holds_the_last_digits_of_the_count(void **state)
     assert_int_equal(rli_canary_evicted(&by_chance), 0);
 }
 
+static void other_ids_leave_a_mark_visible_but_void(void **state)
+{
+    static const char *const endings[][2] = {{"17", "17"}, {"0", "0"}, {"3+17", "0+17"}, {"0+17", "0+17"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+        struct rli_canary old = written("", endings[i][0]), amended = rli_canary_amend(&old, RUN),
+                          expected = written(RUN, endings[i][1]);
+
+        assert_true(rli_canary_is(&amended, expected.text, expected.length));
+        assert_true(rli_canary_same_origin(&amended, &old));
+    }
+}
+
 /* Decision D8: as long as the longest key that it may have forgotten could live, by whichever clock is slow. */
 static void the_grace_lasts_as_long_as_what_was_forgotten(void **state)
 {
@@ -149,6 +162,7 @@ int main(void)
         cmocka_unit_test(a_canary_is_compared_whole),
         cmocka_unit_test(the_grace_lasts_as_long_as_what_was_forgotten),
         cmocka_unit_test(a_stamp_holds_the_last_digits_of_the_count),
+        cmocka_unit_test(other_ids_leave_a_mark_visible_but_void),
     };
     return cmocka_run_group_tests_name("trust", tests, NULL, NULL);
 }
