@@ -5,17 +5,18 @@
  *        client URLS finish NAME TOKEN             imports, extends and releases it; prints "STATUS"
  *        client URLS write KEY TOKEN FENCE VALUE   rl_fenced_set; prints "STATUS"
  *        client URLS contend NAME FILE TURNS       takes it TURNS times, and appends "in FENCE" and "out FENCE" to FILE under it
- *        client URLS config FILE                   prints "STATUS" and each option that the file has changed (0.2)
- *        client URLS reenter NAME                  makes nested requests of one owner, and leaves the lock held; prints what they gave (0.4)
- *        client URLS nest NAME WANTED FILE         takes NAME and prints "held"; when FILE exists, waits for WANTED, too; prints "STATUS" (0.4)
+ * From 1.1.6 on:
+ *        client URLS config FILE                   prints "STATUS" and each option that the file has changed
+ *        client URLS reenter NAME                  makes nested requests of one owner, and leaves the lock held; prints what they gave
+ *        client URLS nest NAME WANTED FILE         takes NAME and prints "held"; when FILE exists, waits for WANTED, too; prints "STATUS"
  *        client URLS batch COUNT FILE              asks for "batch-0" ... at once, and prints "STATUS FENCE" for each; when FILE exists,
- *                                                  releases them at once, and prints the number of releases that failed (0.4)
- *        client URLS break NAME ID                 rl_break; prints "STATUS" (0.6)
- *        client URLS remind NAME                   waits with event_interval_ms, and cancels at the 100th event; prints "canceled" (0.6)
+ *                                                  releases them at once, and prints the number of releases that failed
+ *        client URLS break NAME ID                 rl_break; prints "STATUS"
+ *        client URLS remind NAME                   waits with event_interval_ms, and cancels at the 100th event; prints "canceled"
  *
  * Tokens come from the quorum, or with FENCE_NODE=POSITION in the environment from that server. MODE=shared or MODE=permit
- * asks for a read lock or one of 1 permits (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). TTL_MS sets the ttl, and
- * KEEP_WAITING=1 rl_request.keep_waiting. */
+ * asks for a read lock or one of 1 permits (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). TTL_MS sets the ttl,
+ * MAX_TTL_MS and TRUST those options (0.2), and KEEP_WAITING=1 rl_request.keep_waiting. */
 #include <redlatch.h>
 #include <redlatch_event.h>
 
@@ -26,7 +27,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LONG_MS = 60000, TIMEOUT_MS = 10000, SECTION_US = 500, REST_US = 3000 };
+enum { LONG_MS = 60000, LONGEST_MS = 600000, TIMEOUT_MS = 10000, SECTION_US = 500, REST_US = 3000 };
 
 static long setting(const char *variable, long otherwise)
 {
@@ -117,7 +118,7 @@ static int contend(rl_client *client, const char *name, const char *path, long t
     return rc;
 }
 
-#if RL_VERSION_NUMBER >= 200
+#if RL_VERSION_NUMBER >= 10106
 static char config_text[4096];
 
 /* Prints the words of a struct that differ, by offset. A pointer into config_text is printed as its string. */
@@ -151,9 +152,7 @@ static void read_config(const char *path)
     options.tls = NULL;
     print_changes("options", &defaults, &options, sizeof options);
 }
-#endif
 
-#if RL_VERSION_NUMBER >= 400
 static void await_file(const char *path)
 {
     fflush(stdout);
@@ -261,9 +260,7 @@ static int batch(const char *urls, const rl_options *options, int count, const c
     event_base_free(base);
     return 0;
 }
-#endif
 
-#if RL_VERSION_NUMBER >= 600
 /* Without the interval, a wait of LONG_MS has only one event a second. */
 static void cancel_at_100(rl_lock *lock, const rl_event *event, void *cancel)
 {
@@ -309,6 +306,10 @@ int main(int argc, char **argv)
     options.fence_node = fence_node ? (uint32_t)strtoul(fence_node, NULL, 10) : 0;
     options.retry_min_ms = 1;
     options.retry_max_ms = 4;
+#if RL_VERSION_NUMBER >= 200
+    options.max_ttl_ms = setting("MAX_TTL_MS", LONGEST_MS);
+    options.trust = (uint32_t)setting("TRUST", RL_TRUST_DEFAULT);
+#endif
     if (argc < 4 || rl_client_new(argv[1], &options, &client, NULL) != RL_OK)
         return 2;
     if (is_command(argc, argv, "hold", 4))
@@ -319,19 +320,15 @@ int main(int argc, char **argv)
         printf("%d\n", write_fenced(client, argv[3], argv[4], argv[5], argv[6]));
     else if (is_command(argc, argv, "contend", 6))
         printf("%d\n", contend(client, argv[3], argv[4], strtol(argv[5], NULL, 10)));
-#if RL_VERSION_NUMBER >= 200
+#if RL_VERSION_NUMBER >= 10106
     else if (is_command(argc, argv, "config", 4))
         read_config(argv[3]);
-#endif
-#if RL_VERSION_NUMBER >= 400
     else if (is_command(argc, argv, "reenter", 4))
         reenter(client, argv[3]);
     else if (is_command(argc, argv, "nest", 6))
         printf("%d\n", nest(client, argv[3], argv[4], argv[5]));
     else if (is_command(argc, argv, "batch", 5))
         status = batch(argv[1], &options, (int)strtol(argv[3], NULL, 10), argv[4]);
-#endif
-#if RL_VERSION_NUMBER >= 600
     else if (is_command(argc, argv, "break", 5))
         printf("%d\n", rl_break(client, argv[3], strlen(argv[3]), strtoull(argv[4], NULL, 16), NULL));
     else if (is_command(argc, argv, "remind", 4))

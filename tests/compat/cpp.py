@@ -5,17 +5,18 @@ import tempfile
 from pathlib import Path
 
 import releases
-from harness import NotApplicable, Servers, expect, expect_equal, output, run
+from harness import HERE, NotApplicable, Servers, expect, expect_equal, output, run, vouched
 
 TS_LATE = 112  # tests/support/check.h
 # A test of a temporary Result<Lock> has been deprecated since 0.5.
 WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-error=deprecated-declarations"]
+WRAP = "-Wl,--wrap=rl_client_new,--wrap=rl_async_open"  # for upgraded.c
 JOB = """
 #include <redlatch.hpp>
 extern "C" [[gnu::visibility("default")]] int JOB(const char *urls)
 {
     auto client = redlatch::Client::open(urls);
-    auto lock = client->acquire(redlatch::Request(std::string("job"), redlatch::ms(60000), redlatch::ms(60000)));
+    auto lock = client->acquire(redlatch::Request(std::string("job"), redlatch::ms(30000), redlatch::ms(60000)));
     return lock ? lock->release().status() : lock.status();
 }
 #ifdef PROGRAM
@@ -33,8 +34,7 @@ def tests_of(release):
 
 def cpp_tests_pass(old, new):
     """With the release's fixtures, and the new header and library. Of identical tests, only the latest release's runs."""
-    old.require("0.2", "C++ header")
-    own, names, support = tests_of(old), releases.selected(), old.source / "tests/support"
+    own, names, support = tests_of(old), releases.SUPPORTED, old.source / "tests/support"
     expect(own, "the C++ tests of the release were not found")
     later = {text for name in names[names.index(old.name) + 1 :] for text in tests_of(releases.released(name))}
     tests = [path for text, path in own.items() if text not in later]
@@ -43,11 +43,11 @@ def cpp_tests_pass(old, new):
     flags = [f"-I{support}", *new.flags("redlatch", "hiredis", "cmocka"), "-pthread"]
     with tempfile.TemporaryDirectory() as directory:
         fixtures, program = Path(directory) / "fixtures.o", Path(directory) / "test"
-        sources = [support / name for name in ("check.c", "net.c", "server.c")]
-        sources += [support / "deployment.c", support / "router.c"] if old.since("0.6") else []
+        sources = [support / name for name in ("check.c", "net.c", "server.c", "deployment.c", "router.c")]
+        sources += [HERE / "upgraded.c"]
         output("cc", "-D_GNU_SOURCE", "-r", *sources, "-o", fixtures, *[flag for flag in flags if flag.startswith("-I")])
         for test in tests:
-            output("c++", "-std=c++17", *WARNINGS, test, fixtures, "-o", program, *flags)
+            output("c++", "-std=c++17", *WARNINGS, test, fixtures, "-o", program, WRAP, *flags)
             done = run(program, env=new.env)
             if done.returncode == TS_LATE:  # a second try, as in tests/run_tests.py
                 done = run(program, env=new.env)
@@ -58,9 +58,9 @@ def cpp_tests_pass(old, new):
 
 def hidden_headers_coexist(old, new):
     """The exception to the rule of one header in a process: a program with hidden visibility, and a library of the release."""
-    if old.name != releases.selected()[-1]:
+    if old.name != releases.SUPPORTED[-1]:
         raise NotApplicable("the latest release stands for all")
-    with Servers(1) as servers:
+    with vouched(old, Servers(1)) as servers:
         source, library, program = (servers.directory / name for name in ("job.cpp", "libjob.so", "program"))
         source.write_text(JOB)
         compiler = ["c++", "-std=c++17", "-pthread", source]

@@ -154,13 +154,19 @@ class Version:
         return {**self.env, "REDLATCH_URLS": servers.urls}
 
     def tool_command(self, command, *arguments):
-        return [self.tool_path, command, "--node-timeout", "10s", *arguments]
+        """It has the limits of client.c, unless the check sets its own."""
+        has_own_limit = {"--max-ttl", "--config", "--set"} & {*arguments}
+        limit = ["--max-ttl", "10m"] if self.since("0.5") and not has_own_limit else []
+        return [self.tool_path, command, "--node-timeout", "10s", *limit, *arguments]
 
     def tool(self, servers, *arguments, env=None):
         return run(*self.tool_command(*arguments), env={**self.tool_env(servers), **(env or {})}, timeout=PATIENCE_S)
 
     def tool_output(self, servers, *arguments):
         return output(*self.tool_command(*arguments), env=self.tool_env(servers))
+
+    def vouch(self, servers, prefix="rl:"):
+        self.tool_output(servers, "trust", "--prefix", prefix, "--vouch", "-y")
 
     def start_tool(self, servers, *arguments):
         return background(*self.tool_command(*arguments), env=self.tool_env(servers))
@@ -261,6 +267,14 @@ class Servers:
         """The value of each canary, by server and key."""
         found = zip(self.sockets, self.command("KEYS", "*redlatch-trust*"), strict=True)
         return {(path.name, key): ask(path, "GET", key) for path, keys in found for key in keys.split()}
+
+
+@contextlib.contextmanager
+def vouched(version, servers):
+    """Starts the servers, and spares them the grace period of new ones."""
+    with servers:
+        version.vouch(servers)
+        yield servers
 
 
 class Sentinel(Servers):

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* lite_client.c - a program written against the lite edition of 1.0. It uses every function and option.
+/* lite_client.c - a program written against the lite edition of 1.1.6. It uses every function and option.
  *
  * usage: lite_client URLS hold|turn NAME [FENCE-NODE]
- * Prints the status and the fencing token; "turn" also extends and releases. */
+ * Prints the status and the fencing token; "turn" also extends and releases. MAX_TTL_MS in the environment sets that
+ * option and the ttl, and TRUST that option. */
 #include "redlatch_lite.h"
 
 #include <stdbool.h>
@@ -10,7 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TTL_MS = 600000 };
+static long setting(const char *variable, long otherwise)
+{
+    const char *value = getenv(variable); /* NOLINT(concurrency-mt-unsafe): there is one thread */
+
+    return value ? strtol(value, NULL, 10) : otherwise;
+}
 
 int main(int argc, char **argv)
 {
@@ -23,19 +29,19 @@ int main(int argc, char **argv)
     options.prefix = "rl:";
     options.node_timeout_ms = options.cleanup_timeout_ms = 10000;
     options.retry_min_ms = options.retry_max_ms = options.min_validity_ms = 10;
-    options.max_ttl_ms = 0;
+    options.max_ttl_ms = setting("MAX_TTL_MS", 600000);
     options.drift_ppm = 10000;
     options.fence = argc > 4 ? RL_FENCE_NODE : RL_FENCE_QUORUM;
     options.fence_node = argc > 4 ? (uint32_t)strtoul(argv[4], NULL, 10) : 0;
-    options.trust = RL_TRUST_AUTO;
+    options.trust = (uint32_t)setting("TRUST", RL_TRUST_AUTO);
     if (argc < 4 || rl_client_new(argv[1], &options, &client, &error_at) != RL_OK)
         return 2;
-    int status = rl_acquire(client, argv[3], TTL_MS, 0, &lock);
+    int status = rl_acquire(client, argv[3], options.max_ttl_ms, 0, &lock);
     long long fence = status == RL_OK && rl_lock_remaining_ms(lock) > 0 ? rl_lock_fence(lock) : 0;
     bool whole_turn = !strcmp(argv[2], "turn");
 
     if (status == RL_OK && whole_turn)
-        status = rl_extend(lock, TTL_MS, NULL);
+        status = rl_extend(lock, options.max_ttl_ms, NULL);
     if (status == RL_OK && whole_turn)
         status = rl_release(lock);
     else

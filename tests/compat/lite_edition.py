@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Both promises, for the lite edition: a project copies the new files over its old ones, and runs beside older clients."""
+"""The first promise, for the lite edition: a project copies the new files over its old ones, and runs beside older clients."""
 
 import itertools
 import types
 
-from data import BUSY, HOUR_US, OK, fence_of_a_turn, put_counters_ahead
-from harness import HERE, Servers, ask, eventually, expect, expect_equal, output
+from harness import HERE, Servers, ask, eventually, expect, expect_equal, once, output, vouched
+from mixed import BUSY, HOUR_US, OK, contend, fence_of_a_turn, put_counters_ahead
 from programs import constants_keep_their_values
 
 
@@ -16,61 +16,97 @@ def build(program, source, header, implementation):
     return program
 
 
+@once
+def lite_client(version):
+    return build(version.client_path.with_name(f"lite-{version.client_path.name}"), HERE / "lite_client.c", version, version)
+
+
+def lite(version, servers, *arguments, expected=OK, env=None):
+    """Returns the fencing token."""
+    status, fence, text = output(lite_client(version), servers.urls, *arguments, env=env).split(maxsplit=2)
+    expect_equal(status, expected, f"lite of {version.name}: {arguments}: {text}")
+    return int(fence)
+
+
 def lite_programs_run(old, new):
-    old.require("1.0", "lite edition")
     constants_keep_their_values(*(types.SimpleNamespace(include=version.source / "lite") for version in (old, new)), more_than=20)
-    with Servers(1) as servers:
+    with vouched(old, Servers(1)) as servers:
         example = build(servers.directory / "example", old.source / "examples/lite.c", new, new)
         expect("step 3 with token" in output(example, servers.urls, "example"), "the release's example did not finish")
-    with Servers(1) as servers:  # A strict example has begun a grace period, which this client's long ttl would have to wait out.
         client = build(servers.directory / "client", HERE / "lite_client.c", old, new)
         expect_equal(output(client, servers.urls, "turn", "job").split()[0], OK, "a turn with the release's header")
 
 
 def lite_shares_its_data(old, new):
-    """Nobody waits here, so a canary that was not understood would show as a grace period."""
-    old.require("1.0", "lite edition")
-    with Servers(3) as servers:
-        clients = [build(servers.directory / version.name, HERE / "lite_client.c", version, version) for version in (old, new)]
-
-        def lite(client, action, name, expected=OK):
-            status, fence, text = output(client, servers.urls, action, name).split(maxsplit=2)
-            expect_equal(status, expected, f"lite of {client.name}: {action} {name}: {text}")
-            return int(fence)
-
-        fences = [lite(clients[0], "turn", "job") + HOUR_US]
+    with vouched(old, Servers(3)) as servers:
+        fences = [lite(old, servers, "turn", "job") + HOUR_US]
         put_counters_ahead(servers)
-        for client, full in itertools.product(reversed(clients), (old, new)):
-            fences += [lite(client, "turn", "job"), fence_of_a_turn(full, servers, "job")]
+        for version, full in itertools.product((new, old), (old, new)):
+            fences += [lite(version, servers, "turn", "job"), fence_of_a_turn(full, servers, "job")]
         expect_equal(fences, sorted(set(fences)), "the tokens")
-        for holder, other in itertools.permutations(clients):
-            lite(holder, "hold", holder.name)
-            lite(other, "hold", holder.name, BUSY)
-            expect_equal([full.client(servers.urls, "hold", holder.name)[0] for full in (old, new)], [BUSY] * 2, "the full clients")
+        for name, holder, other in ("a", old, new), ("b", new, old):
+            lite(holder, servers, "hold", name)
+            lite(other, servers, "hold", name, expected=BUSY)
+            expect_equal([full.client(servers.urls, "hold", name)[0] for full in (old, new)], [BUSY] * 2, "the full clients")
+            expect_equal(holder.client(servers.urls, "hold", f"full-{name}")[0], OK, f"a full client of {holder.name}")
+            lite(other, servers, "hold", f"full-{name}", expected=BUSY)
 
 
 def lite_with_another_fence_node(old, new):
     """The release's clients designate the first server, and a new lite client the second. Each counter is ahead in turn."""
-    old.require("1.0", "lite edition")
-    with Servers(3) as servers:
-        old_lite, new_lite = (build(servers.directory / each.name, HERE / "lite_client.c", each, each) for each in (old, new))
+    with vouched(old, Servers(3)) as servers:
 
-        def lite(client, fence_node):
+        def turn(version, fence_node):
             eventually(lambda: servers.command("EXISTS", "rl:job") == ["0"] * 3, "the last release")
-            status, fence, text = output(client, servers.urls, "turn", "job", fence_node).split(maxsplit=2)
-            expect_equal(status, OK, f"lite of {client.name}: {text}")
-            return int(fence)
+            return lite(version, servers, "turn", "job", fence_node)
 
         def full():
             return int(old.tool_output(servers, "run", "--fence", "node", "job", "--", "printenv", "REDLATCH_FENCE"))
 
         eventually(lambda: full() and servers.command("EXISTS", "rl:redlatch-designated:fence") == ["1"] * 3, "the record")
-        fences = [lite(old_lite, 0)]
+        fences = [turn(old, 0)]
         for path in servers.sockets:
             fences.append(fences[-1] + HOUR_US)
             expect_equal(ask(path, "SET", "{rl:job}:fence", fences[-1]), "OK", "setting a counter")
-            fences += [lite(new_lite, 1), lite(old_lite, 0), lite(new_lite, 1), full()]
+            fences += [turn(new, 1), turn(old, 0), turn(new, 1), full()]
         expect_equal(fences, sorted(set(fences)), "the tokens")
 
 
-CHECKS = [lite_programs_run, lite_shares_its_data, lite_with_another_fence_node]
+def evict_a_key(servers):
+    servers.command("SET", "cached", "x", "EX", 600)
+    servers.command("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+    servers.command("CONFIG", "SET", "maxmemory", 1)
+    eventually(lambda: "1" not in servers.command("EXISTS", "cached"), "an eviction")
+    servers.command("CONFIG", "SET", "maxmemory", 0)
+
+
+def canaries_after_evictions(old, new):
+    """The release writes a canary without a stamp. A new client replaces it once, and then no client of either edition does."""
+    auto, strict = "2", "3"
+    for trust, replacer in (auto, "lite"), (strict, "full"):
+        with Servers(1) as servers:
+            evict_a_key(servers)
+            lite(old, servers, "turn", "job", expected=OK if trust == auto else BUSY, env={"TRUST": trust})
+            if replacer == "lite":
+                lite(new, servers, "turn", "job", expected=BUSY, env={"TRUST": trust})
+            else:
+                expect_equal(new.client(servers.urls, "hold", "job", env={"TRUST": trust})[0], BUSY, "a new client")
+            stamped = servers.canaries()
+            expect(all(canary.startswith("v1:e71c") for canary in stamped.values()), f"no stamp in {stamped}")
+            for version in (old, new):
+                lite(version, servers, "turn", "job", expected=BUSY, env={"TRUST": trust})
+                expect_equal(version.client(servers.urls, "hold", "job", env={"TRUST": trust})[0], BUSY, f"{version.name} in grace")
+            expect_equal(servers.canaries(), stamped, "the canary in its grace period")
+
+            # These clients keep running, and would never get past a grace period if they kept replacing the canary.
+            evict_a_key(servers)
+            env = {"TRUST": trust, "MAX_TTL_MS": "4000", "TTL_MS": "4000"}
+            contend([(version, servers.urls, env) for version in (old, new, old, new)], "job", servers.directory / "journal")
+            restamped = servers.canaries()
+            expect(restamped != stamped, "the second eviction left the canary as it was")
+            for version in (old, new):
+                lite(version, servers, "turn", "job", env=env)
+            expect_equal(servers.canaries(), restamped, "the canary after its grace period")
+
+
+CHECKS = [lite_programs_run, lite_shares_its_data, lite_with_another_fence_node, canaries_after_evictions]

@@ -27,7 +27,6 @@ def exports(path):
 
 def one_file_keeps_its_exports(old, new):
     """With TLS and libevent, the file has the functions of both of the release's libraries."""
-    old.require("0.5", "one file")
     expected = {name for library in old.lib.glob("*.so") for name in re.findall(r" T (rl_\w+)", output("nm", "-D", library))}
     expect(len(expected) > 100, "the functions of the release were not found")
     source, compiled = one_file(new), new.prefix / "one-file.o"
@@ -39,7 +38,6 @@ def one_file_keeps_its_exports(old, new):
 
 def one_file_keeps_its_flags(old, new):
     """Each flag of the release's banner keeps its default and has an effect."""
-    old.require("0.5", "one file")
     flags = set(re.findall(r"RL_WITH_[A-Z]+", (old.source / "packaging/amalgamate.py").read_text()))
     expect(len(flags) >= 7, "the flags of the release were not found")
     defaults = {flag: int(flag not in ADDITIONS) for flag in flags}

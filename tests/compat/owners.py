@@ -1,20 +1,19 @@
 # SPDX-License-Identifier: MIT
-"""Both promises, for nested locks: owners re-enter as they did, and old and new clients find a deadlock together."""
+"""The first promise, for nested locks: owners re-enter as they did, and old and new clients find a deadlock together."""
 
 import contextlib
 import itertools
 import shlex
 
-from data import BUSY, OK, PERMIT, SHARED, status_of, with_one_server_and_three
-from harness import PATIENCE_S, Servers, eventually, expect_equal
+from harness import PATIENCE_S, Servers, eventually, expect_equal, vouched
+from mixed import BUSY, OK, PERMIT, SHARED, status_of, with_one_server_and_three
 
 DEADLOCK = "-9"
 
 
 def owners_reenter(old, new):
     """Also with the release's program on the new library. The lock outlasts its inner handles, and has the same holder id."""
-    old.require("0.4", "owners")
-    with Servers(1) as servers:
+    with vouched(old, Servers(1)) as servers:
         for (program, library, other), mode in itertools.product(((old, old, new), (old, new, old), (new, new, old)), ({}, SHARED)):
             status, token, *nested, holder_id = program.client(servers.urls, "reenter", "job", env={**library.env, **mode})
             who = f"an owner of {program.name} on the library of {library.name}, with {mode}"
@@ -30,8 +29,6 @@ def waits_of(version, servers, name):
 @with_one_server_and_three
 def deadlock_records(old, new, servers):
     """N5 to N7. Each version shows the other's wait-for edges, and confirms a cycle with the other's copy of its probe."""
-    old.require("0.4", "deadlock detection")
-    old.tool_output(servers, "trust", "--vouch", "-y")
     with contextlib.ExitStack() as stack:
         cycles = []
         for i, ((patient, victim), mode) in enumerate(itertools.product(((old, new), (new, old)), ({}, SHARED, PERMIT))):
@@ -52,13 +49,12 @@ def deadlock_records(old, new, servers):
 
 def nested_runs(old, new):
     """One version's `run` inside the other's re-enters its lock, and breaks a deadlock through it."""
-    old.require("0.4", "deadlock detection")
 
     def inside(version, *arguments):
         command = version.tool_command("run", "-q", *arguments, "true")
         return shlex.join(map(str, ["env", f"LD_LIBRARY_PATH={version.lib}", *command]))
 
-    with Servers(1) as servers, contextlib.ExitStack() as stack:
+    with vouched(old, Servers(1)) as servers, contextlib.ExitStack() as stack:
         go, cycles = servers.directory / "go", []
         for i, (outer, inner) in enumerate(((old, new), (new, old))):
             outer.tool_output(servers, "run", "-c", "job", inside(inner, "-n", "--reenter", "job"))

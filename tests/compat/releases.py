@@ -6,9 +6,7 @@ usage: releases.py VERSION      prints the prefix in which it is installed
 """
 
 import fcntl
-import os
 import re
-import shlex
 import shutil
 import sys
 
@@ -17,14 +15,9 @@ from harness import HERE, ROOT, Broken, Version, output
 LINES = (HERE / "releases.txt").read_text().splitlines()
 ROWS = [line.split() for line in LINES if line and not line.startswith("#")]
 COMMITS = {name: commit for name, commit, _ in ROWS}
-
-
-def selected():
-    """The releases to check, oldest first."""
-    if os.environ.get("RL_TEST_RELEASES") != "formats":
-        return [*COMMITS]
-    first = {stored_format: name for name, _, stored_format in reversed(ROWS)}
-    return [name for name in COMMITS if name in first.values() or name == ROWS[-1][0]]
+NAMES = [*COMMITS]
+SUPPORTED = NAMES[NAMES.index("1.1.6") :]  # Their programs keep working, also beside new ones.
+FIRST_OF_FORMAT = [name for name, _, stored_format in ROWS if name == stored_format]
 
 
 def allow_new_metrics(source):
@@ -32,13 +25,6 @@ def allow_new_metrics(source):
     for script in source.glob("tests/**/metrics.sh"):
         exact = r'^diff "\$work/told" ("\$work/\w+")'
         script.write_text(re.sub(exact, r'! comm -13 "$work/told" \1 | grep .', script.read_text(), flags=re.MULTILINE))
-
-
-def reserve_ports(source):
-    """A release's scripts pick ports at random. Another check may have reserved one, and the oldest scripts end if it is taken."""
-    reserved = f"$({shlex.quote(str(ROOT / 'tests/support/ports.py'))} $$)"
-    for script in source.glob("tests/**/*.sh"):
-        script.write_text(script.read_text().replace("$((20000 + RANDOM % 12000))", reserved))
 
 
 def released(name):
@@ -55,7 +41,6 @@ def released(name):
             output("tar", "-xf", archive, "-C", version.source)
             archive.unlink()
             allow_new_metrics(version.source)
-            reserve_ports(version.source)
             version.install()
             done.write_text(str(directory))
     return version

@@ -3,7 +3,6 @@
 """The compatibility gate: builds each release of releases.txt from the git history, and checks the current tree against it.
 
 RL_TEST_CASE, a name or a pattern with *, selects checks.
-RL_TEST_RELEASES=formats takes only the first release of each stored format, and the newest release.
 Exit status: 0 all promises hold, 1 one is broken, 77 skipped.
 """
 
@@ -20,6 +19,7 @@ from pathlib import Path
 import cpp
 import data
 import lite_edition
+import mixed
 import one_file
 import owners
 import programs
@@ -29,9 +29,14 @@ from harness import ROOT, Broken, NotApplicable, Version, run
 
 NEEDED = ("git", "meson", "cmake", "c++", "abidiff", "redis-cli", "redis-server")
 # These run all at once, and the others two at a time.
-MOSTLY_IDLE = (programs.binaries_run, data.sentinel_canaries, data.cluster_canaries, owners.deadlock_records, owners.nested_runs)
-MOSTLY_IDLE += (data.waits_and_breaks, data.short_retention, tool.bench_keeps_its_fields, tool.handover_statuses)
-MOSTLY_IDLE += (tool.drill_keeps_its_verdicts,)
+MOSTLY_IDLE = (programs.binaries_run, mixed.sentinel_canaries, mixed.cluster_canaries, owners.deadlock_records, owners.nested_runs)
+MOSTLY_IDLE += (mixed.waits_and_breaks, mixed.short_retention, tool.bench_keeps_its_fields, tool.handover_statuses)
+MOSTLY_IDLE += (tool.drill_keeps_its_verdicts, lite_edition.canaries_after_evictions)
+MOSTLY_IDLE += (data.stored_canaries, data.stored_sentinel_canaries, data.stored_cluster_canaries)
+PROMISES = (
+    (releases.SUPPORTED, (programs, cpp, one_file, lite_edition, tool, mixed, owners)),
+    (releases.FIRST_OF_FORMAT, (data,)),
+)
 
 
 def reason_to_skip():
@@ -72,9 +77,9 @@ def main():
         print("SKIP:", reason)
         return 77
     pattern = os.environ.get("RL_TEST_CASE", "*")
-    modules = (programs, cpp, one_file, lite_edition, tool, data, owners)
-    checks = [check for module in modules for check in module.CHECKS if fnmatch.fnmatch(check.__name__, pattern)]
-    if not checks or not releases.COMMITS:
+    pairs = [(check, name) for names, modules in PROMISES for name in names for module in modules for check in module.CHECKS]
+    pairs = [(check, name) for check, name in pairs if fnmatch.fnmatch(check.__name__, pattern)]
+    if not pairs:
         sys.exit("there is nothing to check")
 
     work = options.build_dir.resolve()
@@ -82,12 +87,11 @@ def main():
     new = Version("the new version", options.source, work / "new", work.with_name(f"{work.name}-new"))
     new.install("-Dexamples=disabled", "-Dman=disabled")
     new.build_client(work / "client-new")
-    olds = [releases.released(name) for name in releases.selected()]
-    for old in olds:
+    olds = {name: releases.released(name) for name in {name for _, name in pairs}}
+    for old in olds.values():
         old.build_client(work / f"client-{old.name}")
-    pairs = [(check, old) for old in olds for check in checks]
     with concurrent.futures.ThreadPoolExecutor(len(pairs)) as idle, concurrent.futures.ThreadPoolExecutor(2) as busy:
-        results = [(idle if check in MOSTLY_IDLE else busy).submit(holds, check, old, new) for check, old in pairs]
+        results = [(idle if check in MOSTLY_IDLE else busy).submit(holds, check, olds[name], new) for check, name in pairs]
     return int(not all(each.result() for each in results))
 
 

@@ -9,7 +9,7 @@ import socket
 import tempfile
 from pathlib import Path
 
-from harness import PATIENCE_S, Sentinel, Servers, background, eventually, expect, expect_equal, output, ports, run
+from harness import PATIENCE_S, Sentinel, Servers, background, eventually, expect, expect_equal, output, ports, run, vouched
 
 SAMPLES = {"TIME": "2s", "SIGNAL": "TERM", "N": "1", "INDEX": "1", "K": "2", "URLS": "redis://127.0.0.1", "ID": "0123456789abcdef"}
 CONFIG = "prefix = app:\nquorum = 2\nfence = quorum\nfence_node = 1\ntrust = auto\nmax_ttl_ms = 90000\ndrift_ppm = 20000\n"
@@ -21,10 +21,9 @@ VALUES |= {"address_map": "10.0.0.1:1=gateway:2"}
 
 def config_keys_mean_the_same(old, new):
     """The release's program reads each of its keys into the same field with the new library."""
-    old.require("0.2", "config files")
     tables = "".join(path.read_text() for path in old.source.glob("lib/**/*.c") if "config" in path.name or "set" in path.name)
-    keys = re.findall(r"\{(?:OPTION|TLS)\((\w+)\),", tables) or re.findall(r"(\w+) =", CONFIG)
-    expect(len(keys) > 25 or not old.since("0.3"), "the config keys of the release were not found")
+    keys = re.findall(r"\{(?:OPTION|TLS)\((\w+)\),", tables)
+    expect(len(keys) > 25, "the config keys of the release were not found")
     with tempfile.NamedTemporaryFile("w") as config:
         for key in keys:
             Path(config.name).write_text(f"urls = unix:///unused\n{key} = {VALUES.get(key, 1234)}\n")
@@ -35,8 +34,7 @@ def config_keys_mean_the_same(old, new):
 
 def sentinel_settings(old, new):
     """The parameters of a Sentinel URL, and an address map as a flag and as a config key. Nothing listens at the URL's own port."""
-    old.require("0.4", "address map")
-    with Sentinel(epoch=0) as servers, socket.socket() as closed:
+    with vouched(old, Sentinel(epoch=0)) as servers, socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{closed.getsockname()[1]}"
         mapping, config = f"{address}=127.0.0.1:{servers.sentinel_port}", servers.directory / "mapped.conf"
@@ -80,10 +78,11 @@ def shape(value, path=""):
 
 
 @functools.cache
-def transcript(version, since_0_4):
+def transcript(version):
     """What a script sees when it uses every command: a set of facts, without the values that differ between runs."""
     facts = set()
-    with Servers(3) as servers:
+    with vouched(version, Servers(3)) as servers:
+        version.vouch(servers, "app:")
 
         def step(name, *arguments, keep=None, env=None):
             done = version.tool(servers, *arguments, env=env)
@@ -110,10 +109,9 @@ def transcript(version, since_0_4):
         step("busy", "run", "-n", "--status-fd", "1", "job", "true", keep=digits)
         step("busy, own code", "run", "-n", "--exit-busy", "9", "job", "true")
         step("wait in vain", "wait", "-w", "100ms", "job")
-        if since_0_4:
-            step("flock's flags", "run", "-x", "-E", "9", "--timeout", "0.05", "job", "true")
-            step("no state file named", "pre-stop")
-            step("no failover command", "handover")
+        step("flock's flags", "run", "-x", "-E", "9", "--timeout", "0.05", "job", "true")
+        step("no state file named", "pre-stop")
+        step("no failover command", "handover")
         step("extend", "extend", "-t", "60s", "job", env=token)
         step("all", "status", "--all", "--json")
         holder = json.loads(step("held", "status", "--json", "job"))["locks"][0]["id"]
@@ -126,7 +124,7 @@ def transcript(version, since_0_4):
         with version.start_tool(servers, "elect", "-t", "120s", "--value", "here", "office", "sleep", "600"):
             eventually(lambda: "here" in version.tool(servers, "elect", "--show", "office").stdout, "a leader")
             step("leader", "elect", "--show", "--json", "office")
-        step("doctor", "doctor", "--json", "--samples", "1")
+        step("doctor", "doctor", "--trust", "strict", "--json", "--samples", "1")
         step("vouch", "trust", "--vouch", "-y")
 
         (servers.directory / "set.conf").write_text(f"urls = {servers.urls}\n{CONFIG}")
@@ -144,19 +142,19 @@ def scripts_see_the_same(old, new):
     """With the new tool, and with the release's tool on the new library. Fields may be added."""
     upgraded = copy.copy(old)
     upgraded.env = new.env
-    expected = transcript(old, old.since("0.4"))
+    expected = transcript(old)
     landmarks = {"run: exit 0", "busy: exit 75", "lost: exit 79", "config: exit 0"}
     expect(landmarks <= expected, f"the release's own transcript lacks {landmarks - expected}")
     for what, version in (("the new tool", new), ("the old tool on the new library", upgraded)):
-        facts = transcript(version, old.since("0.4"))
+        facts = transcript(version)
         expect(expected <= facts, f"{what} lacks {sorted(expected - facts)}, and has {sorted(facts - expected)}")
 
 
 def settings_are_inherited(old, new):
     """A command of one version that is given no servers takes the settings of the other's enclosing `run`."""
-    old.require("0.5", "inherited settings")
     for outer, inner in ((old, new), (new, old)):
-        with Servers(1) as servers:
+        with vouched(old, Servers(1)) as servers:
+            old.vouch(servers, "app:")
             config = servers.directory / "with space.conf"
             config.write_text(f"urls = {servers.urls}\nprefix = app:\nclient_name = job\nmax_ttl_ms = 90000\n")
             config.chmod(0o600)
@@ -171,8 +169,7 @@ def settings_are_inherited(old, new):
 
 def handover_statuses(old, new):
     """Both versions give the documented status in each situation, and none of these is a reason to fail over."""
-    old.require("0.5", "handover without a command")
-    with Sentinel(epoch=0, replicas=1) as servers:
+    with vouched(old, Sentinel(epoch=0, replicas=1)) as servers:
         primary, replica = (f"127.0.0.1:{port}" for port in servers.ports)
         servers.command("ACL", "SETUSER", "locker", "on", ">secret", "~*", "&*", "+@all", "-@admin")
         as_locker = {"REDLATCH_URLS": servers.urls.replace("://", "://locker:secret@")}
@@ -187,7 +184,6 @@ def handover_statuses(old, new):
             (78, ["--trust", "all"], {}),
             (78, ["--urls", f"redis://{primary}", "--group", f"{primary},{replica}", "--trust", "all", "true"], {}),
         ]
-        old.tool_output(servers, "trust", "--vouch", "-y")
         eventually(lambda: old.tool(servers, "handover", "--check").returncode == 0, "the replica")
         for version in (old, new):
             for status, arguments, env in situations:
@@ -198,14 +194,13 @@ def handover_statuses(old, new):
 
 def max_time_and_flock_spellings(old, new):
     """The help does not list every spelling."""
-    old.require("0.6", "--max-time")
     situations = [
         (124, ["--max-time", "100ms", "free", "sleep", "600"]),
         (3, ["--max-time", "10m", "-e", "free", "-c", "exit 3"]),
         (75, ["--nb", "held", "true"]),
         (9, ["--nonblocking", "--conflict-exit-code", "9", "held", "true"]),
     ]
-    with Servers(1) as servers:
+    with vouched(old, Servers(1)) as servers:
         old.tool_output(servers, "lock", "-t", "60s", "held")
         for version in (old, new):
             for status, arguments in situations:
@@ -215,8 +210,7 @@ def max_time_and_flock_spellings(old, new):
 
 def bench_keeps_its_fields(old, new):
     """Only a run without a server has the fields of an error."""
-    old.require("0.6", "bench")
-    with Servers(1) as servers:
+    with vouched(old, Servers(1)) as servers:
         for status, urls in ((0, servers.urls), (69, f"unix://{servers.directory}/none")):
             options = ["--json", "--duration", "1s", "--clients", "2", "--hold", "5ms", "--fence", "quorum", "--urls", urls]
             runs = [version.tool(servers, "bench", *options) for version in (old, new)]
@@ -227,14 +221,13 @@ def bench_keeps_its_fields(old, new):
 
 def drill(version, status, options):
     """A drill's JSON fields and verdict. After the prompt, it is interrupted for status 75, and else loses its locks."""
-    with Servers(1) as servers:
+    with vouched(version, Servers(1)) as servers:
         timeline = servers.directory / "timeline"
         timeline.touch()
-        version.tool_output(servers, "trust", "--vouch", "-y")
-        command = version.tool_command("bench", "--drill", "--json", "--duration", "50s", *options)
+        command = version.tool_command("bench", "--drill", "--json", "--max-ttl", "10s", "--duration", "50s", *options)
         with background("sh", "-c", 'exec "$@" 2>"$0"', timeline, *command, env=version.tool_env(servers)) as process:
             eventually(lambda: "trigger the failover" in timeline.read_text(), "the drill's prompt")
-            eventually(lambda: int(servers.command("DBSIZE")[0]) > 20, "more locks")  # 0.7 can miss a loss in its first second.
+            eventually(lambda: int(servers.command("DBSIZE")[0]) > 20, "more locks")
             if status == 75:
                 process.terminate()
             else:
@@ -245,15 +238,13 @@ def drill(version, status, options):
 
 
 def drill_keeps_its_verdicts(old, new):
-    old.require("0.7", "drill")
-    for status, options in ((75, []), (1, ["--trust", "all"]), (0, ["--trust", "strict", "--ttl", "8s"])):
+    for status, options in ((75, ["--trust", "strict"]), (1, ["--trust", "all"]), (0, ["--trust", "strict", "--ttl", "8s"])):
         before, after = (drill(version, status, options) for version in (old, new))
         expect(before <= after, f"bench --drill --json lacks {sorted(before - after)}")
 
 
 def tcp_urls_and_bash(old, new):
-    old.require("0.7", "tcp://")
-    with Sentinel(epoch=0) as servers:
+    with vouched(old, Sentinel(epoch=0)) as servers:
         env = {"REDLATCH_URLS": f"tcp://127.0.0.1:{servers.port}", "SHELL": "/bin/bash"}
         for version in (old, new):
             done = version.tool(servers, "run", "job", "-c", "echo $0", env=env)
@@ -262,8 +253,7 @@ def tcp_urls_and_bash(old, new):
 
 def user_in_the_query(old, new):
     """The last password only looks like a query."""
-    old.require("0.8", "?user=")
-    with Sentinel(epoch=0) as servers:
+    with vouched(old, Sentinel(epoch=0)) as servers:
         servers.command("ACL", "SETUSER", "me@corp", "on", ">secret", ">a?user=b", "~*", "&*", "+@all")
         for form in (":secret@{}?user=me%40corp", "{}?user=me%40corp&password=secret&pool_size=3", "me@corp:a?user=b@{}"):
             env = {"REDLATCH_URLS": "redis://" + form.format(f"127.0.0.1:{servers.port}")}
@@ -273,9 +263,8 @@ def user_in_the_query(old, new):
 
 
 def retention_is_inherited(old, new):
-    old.require("0.8", "fence_retention_ms")
     for outer, inner in ((old, new), (new, old)):
-        with Servers(1) as servers:
+        with vouched(old, Servers(1)) as servers:
             config = servers.directory / "retention.conf"
             config.write_text(f"urls = {servers.urls}\nfence_retention_ms = 600000\n")
             nested = ["env", "-u", "REDLATCH_URLS", f"LD_LIBRARY_PATH={inner.lib}", inner.tool_path, "run", "inner", "true"]
@@ -286,11 +275,10 @@ def retention_is_inherited(old, new):
 
 def every_shares_its_hold(old, new):
     """One version runs the job, which exits with 3, and the other skips it for that period."""
-    old.require("0.9", "--every")
     later_hosts = [(0, []), (9, ["-E", "9"]), (64, ["--every", "19s"])]
     later_hosts += [(64, [flag]) for flag in ("-n", "-w1", "--shared", "--permits=2", "--at-least=0")]
     for winner, other in ((old, new), (new, old)):
-        with Servers(3) as servers:
+        with vouched(old, Servers(3)) as servers:
             for period, hold_ms, settings in (("10m", 300000, []), ("1d", 3600000, ["--max-ttl", "30s"])):
                 for version, status, flags in [(winner, 3, []), *((other, *each) for each in later_hosts)]:
                     done = version.tool(servers, "run", "--every", period, *settings, *flags, "-c", period, "exit 3")
