@@ -24,7 +24,8 @@ int64_t certificates_check_lease(int64_t left_ms, int64_t ttl_ms);
 /* For a refusal of our certificate that would end the tool: waits a limited time for a reread, and returns whether to try again. */
 bool certificates_retry(void);
 
-/* rl_election_next, with checks during an endless wait in an outage. `event` holds the last event, and `report` is overwritten. */
+/* rl_election_next, with checks in an outage, which can prolong the wait by a second. `event` holds the last event, and `report`
+ * is overwritten. */
 int certificates_next_event(rl_election *election, const char *name, int64_t timeout_ms, rl_election_event *event,
                             rl_report *report);
 
