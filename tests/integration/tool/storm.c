@@ -154,8 +154,8 @@ static void storm(void **state)
             }
             if (!run->runs) {
                 snprintf(ms, sizeof ms, "%d", rand() % (rand() % 2 ? 200 : 8000));
-                run->tool = start("run", "-q", "-t", "3s", "--leftover", "kill", "--urls", three.urls, "storm", "env", "TREE=storm",
-                                  program, "work", path, ms);
+                run->tool = start("run", "-q", "-t", "3s", "--max-ttl", "3s", "--leftover", "kill", "--urls", three.urls, "storm",
+                                  "env", "TREE=storm", program, "work", path, ms);
                 run->runs = true;
                 started++;
             }

@@ -231,7 +231,10 @@ static void expect_no_event(const char *urls, ts_server *one)
 {
     for (int run = 0; run < 3; run++) {
         begin(urls, "--node-timeout", "10s", "--max-ttl", run < 2 ? "15s" : "4s", "--prefix", run < 2 ? "rl:" : "other:");
-        await_locks(one, 15);
+        if (run < 2)
+            await_locks(one, 15);
+        else /* Its locks expire too soon to add up. */
+            await_rounds(one, 4);
         interrupt_and_expect(BUSY, "No failover was noticed");
     }
 }
