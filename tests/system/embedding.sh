@@ -22,7 +22,7 @@ for example in "$@"; do
 done
 # Unless it is told otherwise, the first shares its locks with the other examples, in database 0.
 fails grep '^cmdstat_select:' <(redis-cli "${address[@]}" info commandstats)
-REDIS_DB=1 "$1" "${SERVER_URLS[0]}" job
+REDIS_DB=1 "$1" "${SERVER_URLS[0]}?trust=all" job # That database is new.
 redis-cli "${address[@]}" info commandstats | grep '^cmdstat_select:calls=1,'
 redis-cli "${address[@]}" config set requirepass sesame
 REDIS_PASSWORD=sesame "$1" "${SERVER_URLS[0]}" job
