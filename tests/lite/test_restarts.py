@@ -313,8 +313,9 @@ def skipped_checks_miss_nothing(*event):
 
 def check_no_vote(urls, *causes):
     """The refusal comes at once, also to a client that would wait forever. Only trust = all accepts the server."""
-    error = Client(urls)("acquire job 60000 -1", AUTH).error
-    assert all(re.search(cause, error) for cause in causes) and "grace" not in error, error
+    for wait in 0, -1:
+        error = Client(urls)(f"acquire job 60000 {wait}", AUTH).error
+        assert all(re.search(cause, error) for cause in causes) and "grace" not in error, error
     Client(urls, trust=TRUST_ALL)("acquire job 60000 0")
 
 
@@ -334,7 +335,7 @@ def denial_leaves_no_vote(rights, cause):
 def fencing_needs_the_time():
     node = Server()
     node("ACL", "SETUSER", "default", "-time")
-    assert re.search("TIME|can't run", Client([node], trust=TRUST_ALL, fence=QUORUM)("acquire job 60000 0", AUTH).error)
+    assert re.search("(?i)time|can't run", Client([node], trust=TRUST_ALL, fence=QUORUM)("acquire job 60000 0", AUTH).error)
 
 
 @case_with([None], ["0" * 40])
