@@ -70,7 +70,8 @@ def change_of_policy_is_noticed():
     evict(node)
     node("CONFIG", "SET", "maxmemory-policy", "noeviction")
     time.sleep(CHECK_INTERVAL)
-    assert "evicted" in a("acquire job 60000 0", BUSY).error
+    error = a("acquire job 60000 0", BUSY).error
+    assert "grace period" in error and "noeviction" not in error, error  # That remedy has been applied.
 
 
 @case

@@ -905,7 +905,10 @@ static void a_change_of_policy_shows_within_250_ms(void **state)
         net.servers[0].evicts = !changes_back;
         net.servers[0].evicted = 1;
         pass(250 * MS);
-        assert_int_equal(try_now("a"), RL_BUSY);
+        struct rli_op *op = start_acquire("a", TTL, 0);
+        pass(SOON * MS);
+        assert_int_equal(op->results[0].hint, changes_back ? RL_HINT_GRACE_PERIOD : RL_HINT_EVICTION);
+        assert_int_equal(take(op, NULL), RL_BUSY);
         end();
     }
 }
