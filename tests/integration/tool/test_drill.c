@@ -370,8 +370,7 @@ static void unnoticed_failover(void **state)
 static void lucky_failover_under_trust_all(void **state)
 {
     ts_deployment *d = ts_cluster_start(&(ts_deployment_options){.replicas = 1});
-
-    char url[600];
+    char url[sizeof d->url + 16];
 
     (void)state;
     snprintf(url, sizeof url, "%s?trust=all", d->url);
