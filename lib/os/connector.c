@@ -6,9 +6,9 @@
 #include "os/connector.h"
 
 #include "os/sock.h"
+#include "os/streams.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <unistd.h>
@@ -65,27 +65,18 @@ static struct rli_dial_result failure(int error, const char *text)
     return (struct rli_dial_result){.fd = -error, .error = text};
 }
 
-/* A mask of the standard streams that are open. A callback that returns one of them means "success", and neither writing a
- * password there nor closing it would be harmless. */
-static unsigned open_streams(void)
-{
-    unsigned mask = 0;
-
-    for (int fd = 0; fd <= STDERR_FILENO; fd++)
-        mask |= fcntl(fd, F_GETFD) >= 0 ? 1U << fd : 0;
-    return mask;
-}
-
 static struct rli_dial_result call(const struct rli_dial *dial)
 {
-    unsigned streams = open_streams();
+    if (!rli_fill_closed_streams())
+        return failure(errno, NULL);
+
     struct rli_address peer = {0};
     rli_instant deadline = rli_add(rli_now(), rli_from_ms(dial->to.timeout_ms));
     int fd = dial->connector->connect(&dial->to, dial->connector->data), rc;
 
     if (fd < 0)
         return failure(fd < -MAX_ERRNO ? EINVAL : -fd, NULL);
-    if (fd <= STDERR_FILENO && streams & 1U << fd)
+    if (fd <= STDERR_FILENO) /* It may mean "success", and neither writing a password there nor closing it would be harmless. */
         return failure(EBADF, "the connect callback returned a standard stream");
     rc = rli_now() > deadline ? -ETIMEDOUT : rli_sock_adopt(fd, dial->path_timeout, &peer);
     if (rc == 0)

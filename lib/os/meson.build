@@ -5,4 +5,5 @@ redlatch_sources += files(
   'port.c',
   'sock.c',
   'sock_scope.c',
+  'streams.c',
 )

@@ -5,6 +5,8 @@
  * saves a system call. Its 64-bit counter cannot fill up. */
 #include "os/poll_set.h"
 
+#include "os/streams.h"
+
 #include <errno.h>
 
 #ifdef __linux__
@@ -20,8 +22,8 @@ static bool control(const struct rli_poll_set *set, int operation, int fd, uint3
 
 int rli_poll_set_open(struct rli_poll_set *set)
 {
-    set->fd = epoll_create1(EPOLL_CLOEXEC);
-    set->signal_fd = set->fd < 0 ? -1 : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    set->fd = rli_move_above_streams(epoll_create1(EPOLL_CLOEXEC));
+    set->signal_fd = set->fd < 0 ? -1 : rli_move_above_streams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
     return set->signal_fd >= 0 && control(set, EPOLL_CTL_ADD, set->signal_fd, RLI_POLL_SET_SIGNAL, EPOLLIN | EPOLLET) ? 0 : -errno;
 }
 

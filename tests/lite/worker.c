@@ -9,6 +9,7 @@
 #include <redlatch.h>
 #endif
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -185,6 +186,35 @@ static int keepalive_seconds(void)
     return seconds;
 }
 
+/* Takes a lock with a new client while descriptors 0 to 2 are closed. Returns how many of them are then no read-only placeholder. */
+static int lock_without_streams(char *words)
+{
+    int saved[3], wrong = 0;
+    rl_options options;
+    rl_client *other = NULL;
+    rl_lock *lock = NULL;
+
+    for (int fd = 0; fd < 3; fd++)
+        saved[fd] = fcntl(fd, F_DUPFD_CLOEXEC, 3);
+    for (int fd = 0; fd < 3; fd++)
+        close(fd);
+    rl_options_init(&options);
+    options.node_timeout_ms = 10000;
+    int status = rl_client_new(strsep(&words, "\n"), &options, &other, NULL);
+    if (status == RL_OK)
+        status = rl_acquire(other, "job", 30000, 0, &lock);
+    for (int fd = 0; fd < 3; fd++)
+        wrong += fcntl(fd, F_GETFD) != FD_CLOEXEC || (fcntl(fd, F_GETFL) & O_ACCMODE) != O_RDONLY;
+    if (status == RL_OK)
+        status = rl_release(lock);
+    rl_client_free(other);
+    for (int fd = 0; fd < 3; fd++) {
+        dup2(saved[fd], fd);
+        close(saved[fd]);
+    }
+    return status == RL_OK ? wrong : status;
+}
+
 /* Unlike a plain SIGSTOP, this makes a waiting poll() return without a look at its sockets. */
 static void stop_in_handler(int number)
 {
@@ -215,6 +245,8 @@ static int obey(char *words)
         status = count_delaying_sockets();
     } else if (strcmp(command, "keepalive") == 0) {
         status = keepalive_seconds();
+    } else if (strcmp(command, "closed-streams") == 0) {
+        status = lock_without_streams(words);
     } else if (strcmp(command, "fork") == 0) {
         status = use_in_child();
     } else if (strcmp(command, "cycles") == 0) {
