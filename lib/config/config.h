@@ -12,6 +12,7 @@ struct rli_config {
     const char *urls;   /* NULL if the file has none. Line breaks stay in the list, so that an offset tells the line */
     uint32_t urls_line;
     uint32_t verify_line; /* 0 if the file does not set verify */
+    uint32_t tls_line;    /* This is the last line that gives a TLS key a value, or 0. */
     size_t urls_column;   /* of the first byte of the list, from 0 */
 };
 

@@ -181,6 +181,27 @@ static void tokens_as_editors_save_them(void **state)
     ts_check(ts_del(server, "rl:token"), "released without its token");
 }
 
+static void tls_settings_allow_no_plain_password(void **state)
+{
+    static const char *const flags[][2] = {{"--ca-file", "a"},       {"--ca-dir", "a"},      {"--cert-file", "a"},
+                                           {"--key-file", "a"},      {"--server-name", "a"}, {"--verify", "full"},
+                                           {"--min-version", "1.3"}, {"--config", "./tls"}};
+    (void)state;
+    ts_ok(server, "ACL SETUSER plain reset on >hush ~* +@all");
+    write_file("plain", "redis://plain:hush@127.0.0.1:%d\n", ts_server_port(server));
+    write_file("tls", "verify = full\n");
+    write_file("both", "verify = full\nurls = redis://plain:hush@127.0.0.1:%d\n", ts_server_port(server));
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        expect(78, "plain text", "status", "--urls-file", "plain", flags[i][0], flags[i][1], "unused");
+        ts_equal(count_in_output("hush"), 0);
+    }
+    expect(78, "line 1", "status", "--config", "./both", "unused");
+    expect(1, "free", "status", "--urls-file", "plain", "unused");
+    expect(1, "free", "status", "--urls", ts_server_url(server), "--config", "./tls", "unused");
+    output_of((const char *[]){TOOL, "post-start", "--config", "./both", "--state", "state", NULL});
+    ts_check(output_end != 78 && output_end != 64 && !strstr(output, "plain text"), "status %d: %s", output_end, output);
+}
+
 static bool logged_in_again(void *unused)
 {
     (void)unused;
@@ -449,6 +470,7 @@ int main(void)
         ts_test(files_as_editors_save_them),
         ts_test(a_url_in_place_of_a_file_is_not_shown),
         ts_test(a_query_does_not_override_verify_full),
+        ts_test(tls_settings_allow_no_plain_password),
         ts_test(tokens_as_editors_save_them),
         ts_test(follows_a_new_password),
         ts_test(at_least_is_not_the_whole_lease),
