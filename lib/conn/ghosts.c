@@ -21,14 +21,16 @@ void rli_ghosts_begin(struct rli_ghosts *ghosts)
     ghosts->killing = ghosts->lost_count;
 }
 
-bool rli_ghosts_kill(struct rli_ghosts *ghosts, uint32_t i, struct rli_command *ret)
+bool rli_ghosts_kill(struct rli_ghosts *ghosts, uint32_t i, const struct rli_peer *self, struct rli_command *ret)
 {
     const struct rli_peer *lost = &ghosts->lost[i];
 
-    if (!lost->id) {
+    if (!lost->id || !*lost->run_id || !*self->run_id) {
         ghosts->blind = true;
         return false;
     }
+    if (strcmp(lost->run_id, self->run_id) != 0) /* It has ended with its server, and another client may have its id and address. */
+        return false;
     rli_command_words(ret, "CLIENT", "KILL", "ID");
     rli_arg_number(ret, lost->id);
     rli_arg_word(ret, "ADDR");

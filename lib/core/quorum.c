@@ -87,7 +87,7 @@ bool rli_ballot_count(struct rli_ballot *ballot, uint32_t node, const struct rli
     ballot->failed |= bit;
     if (answer->denied)
         ballot->denied |= bit;
-    if (answer->cross_slot)
+    if (answer->cross_slot || answer->evicts)
         ballot->apart |= bit;
     if (answer->misrouted)
         ballot->misrouted |= bit;

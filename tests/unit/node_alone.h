@@ -20,7 +20,7 @@
 #define RELEASE(name) "EVALSHA #release 1 " name " t"
 #define CONFIRM(name) "EVALSHA #confirm 2 " name " c t 0 86400000"
 #define MINT(name) "EVALSHA #mint 2 " name " c 86400000"
-#define AFTER_HELLO "CLIENT SETNAME redlatch", "CLIENT INFO", "SCRIPT LOAD @release", "SCRIPT LOAD @extend"
+#define AFTER_HELLO "CLIENT SETNAME redlatch", "CLIENT INFO", "INFO server", "SCRIPT LOAD @release", "SCRIPT LOAD @extend"
 #define GREETING "HELLO 2", AFTER_HELLO
 #define NO_HELLO "-ERR unknown command\r\n"
 #define KILL(id) "CLIENT KILL ID " id " ADDR 10.0.0.9:" id
@@ -51,6 +51,7 @@ static struct {
     size_t logged;
     void (*on_lost)(struct rli_round *round); /* what the engine does then, if anything */
     void (*on_answer)(const struct rli_request *request, const struct rli_reply *reply);
+    const char *says_of_run; /* If set, this is the reply to INFO server. */
 } alone;
 
 /* ---- The engine ----------------------------------------------------------------------------------------------------------------- */
@@ -168,7 +169,6 @@ static inline struct rli_round *new_round(rl_lock *lock, enum rli_kind kind, rli
     round->kind = kind;
     round->request = (struct rli_request){.owner = round,
                                           .creates = rli_creates(kind),
-                                          .stores = kind == RLI_STORE,
                                           .cleans = kind == RLI_RELEASE,
                                           .sent = RLI_GONE,
                                           .deadline = rli_add(fake.now, deadline)};
@@ -407,8 +407,9 @@ static inline void greet_back(int id)
 {
     char info[128], bytes[256];
     int length = snprintf(info, sizeof info, "id=%d addr=10.0.0.9:%d laddr=10.0.0.1:6379 fd=8 name=redlatch user=default", id, id);
+    const char *run = alone.says_of_run ? alone.says_of_run : "$8\r\nrun_id:a\r\n";
 
-    snprintf(bytes, sizeof bytes, "+OK\r\n$%d\r\n%s\r\n$3\r\nsha\r\n$3\r\nsha\r\n", length, info);
+    snprintf(bytes, sizeof bytes, "+OK\r\n$%d\r\n%s\r\n%s$3\r\nsha\r\n$3\r\nsha\r\n", length, info, run);
     if (alone.node.conn.greeting.hello)
         receive(NO_HELLO);
     receive(bytes);

@@ -578,9 +578,10 @@ static void answer_before_the_request(void **state)
     static const ts_step script[] = {TS_SERVE_UNTIL("CLIENT SETNAME"),
                                      TS_EXPECT("CLIENT SETNAME"),
                                      TS_EXPECT("CLIENT INFO"),
+                                     TS_EXPECT("INFO"),
                                      TS_EXPECT("SCRIPT LOAD"),
                                      TS_EXPECT("SCRIPT LOAD"),
-                                     TS_SEND("+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n"),
+                                     TS_SEND("+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n"),
                                      TS_READ_TO_END,
                                      TS_END};
     struct trial t = trial_of("an answer before the request", script);
@@ -594,7 +595,7 @@ static void answer_before_the_request(void **state)
 static void answers_in_advance(void **state)
 {
     (void)state;
-    static const ts_step script[] = {TS_SEND("+OK\r\n+OK\r\n+OK\r\n+OK\r\n"), TS_READ_TO_END, TS_END};
+    static const ts_step script[] = {TS_SEND("+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n"), TS_READ_TO_END, TS_END};
     struct trial t = trial_of("answers in advance", script);
     alone(&t, false);
     acquire(&t);
@@ -648,9 +649,10 @@ static void trickle_in_time(void **state)
     static const ts_step slow[] = {TS_SERVE_UNTIL("CLIENT SETNAME"),
                                    TS_EXPECT("CLIENT SETNAME"),
                                    TS_EXPECT("CLIENT INFO"),
+                                   TS_EXPECT("INFO"),
                                    TS_EXPECT("SCRIPT LOAD"),
                                    TS_EXPECT("SCRIPT LOAD"),
-                                   TS_TRICKLE("+OK\r\n$21\r\nid=7 addr=127.0.0.1:1\r\n-ERR\r\n+\r\n", 2),
+                                   TS_TRICKLE("+OK\r\n$21\r\nid=7 addr=127.0.0.1:1\r\n-ERR\r\n-ERR\r\n+\r\n", 2),
                                    TS_EXPECT("SET"),
                                    TS_TRICKLE("+OK\r\n", 5),
                                    TS_EXPECT(TS_SYNC),
@@ -762,18 +764,20 @@ static size_t whole_dialogue(char *bytes, size_t size, size_t *ret_greeting)
 {
     static const char info[] = "id=7 addr=127.0.0.1:40000 laddr=127.0.0.1:6379 fd=8 name= age=0 idle=0 flags=N db=0 resp=2\n";
     static const char digest[] = "da39a3ee5e6b4b0d3255bfef95601890afd80709";
-    int greeting = snprintf(bytes, size, "+OK\r\n$%zu\r\n%s\r\n$40\r\n%s\r\n$40\r\n%s\r\n", sizeof info - 1, info, digest, digest);
+    int greeting = snprintf(bytes, size, "+OK\r\n$%zu\r\n%s\r\n$8\r\nrun_id:a\r\n$40\r\n%s\r\n$40\r\n%s\r\n", sizeof info - 1, info,
+                            digest, digest);
     *ret_greeting = (size_t)greeting;
     return (size_t)snprintf(bytes + greeting, size - (size_t)greeting, "+OK\r\n") + (size_t)greeting;
 }
 
 /* The first `cut` bytes of the dialogue, then the end of the stream or a reset. */
-static void write_cut(ts_step script[12], const char *bytes, size_t greeting, size_t cut, bool reset)
+static void write_cut(ts_step script[13], const char *bytes, size_t greeting, size_t cut, bool reset)
 {
     ts_step *at = script;
     *at++ = (ts_step)TS_SERVE_UNTIL("CLIENT SETNAME");
     *at++ = (ts_step)TS_EXPECT("CLIENT SETNAME");
     *at++ = (ts_step)TS_EXPECT("CLIENT INFO");
+    *at++ = (ts_step)TS_EXPECT("INFO");
     *at++ = (ts_step)TS_EXPECT("SCRIPT LOAD");
     *at++ = (ts_step)TS_EXPECT("SCRIPT LOAD");
     *at++ = (ts_step)TS_SEND_BYTES(bytes, cut < greeting ? cut : greeting);
@@ -796,7 +800,7 @@ static void cut_at_every_byte(void **state)
     for (size_t i = 0; i <= 2 * len + 1; i++) {
         size_t cut = i / 2;
         bool reset = i % 2;
-        ts_step script[12];
+        ts_step script[13];
         char what[64];
         snprintf(what, sizeof what, "%s after %zu bytes of %zu", reset ? "RST" : "FIN", cut, len);
         write_cut(script, bytes, greeting, cut, reset);
@@ -821,6 +825,7 @@ static void cut_in_the_answer_to_hello(void **state)
         const ts_step script[] = {TS_EXPECT("HELLO"),
                                   TS_EXPECT("CLIENT SETNAME"),
                                   TS_EXPECT("CLIENT INFO"),
+                                  TS_EXPECT("INFO"),
                                   TS_EXPECT("SCRIPT LOAD"),
                                   TS_EXPECT("SCRIPT LOAD"),
                                   TS_SEND_BYTES(hello, i / 2),
@@ -843,7 +848,7 @@ static void cut_among_honest_ones(void **state)
     char bytes[512];
     size_t greeting, len = whole_dialogue(bytes, sizeof bytes, &greeting);
     for (size_t cut = 0; cut <= len; cut++) {
-        ts_step script[12];
+        ts_step script[13];
         write_cut(script, bytes, greeting, cut, cut % 2);
         struct trial t = trial_of("cut", script);
         among_others(&t, RL_QUEUE_OFF);

@@ -350,7 +350,7 @@ static void without_what_is_only_useful(void **state)
     for (int i = 0; i < USEFUL; i++) {
         make_user(P1, useful[i]);
         ts_command(P1, "SCRIPT FLUSH");
-        use_everything(strcmp(useful[i], "client|info") != 0); /* without it the connection's id is not known */
+        use_everything(!strstr(useful[i], "info")); /* A kill needs the connection's id and the server's run id. */
     }
     ts_command(P1, "ACL DELUSER least");
 }

@@ -208,6 +208,11 @@ def redis(store, _locks):
         expect_equal((write(record, token, max_age_ms), store.ask("PTTL", record)), ("OK", "-1"), record)
     yield "a record expires only after its token is too old, and rl_fenced_set's never"
 
+    store.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    expect("allkeys-*" in write("evicted", token, 0), "a server that can evict the record was accepted")
+    store.ask("CONFIG", "SET", "maxmemory-policy", "noeviction")
+    yield "a server that can evict the record is refused"
+
 
 def file(store, _locks):
     target, link, outer, loop = (store.path.with_name(name) for name in ("target", "link", "outer", "loop"))

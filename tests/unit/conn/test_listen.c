@@ -4,7 +4,8 @@
 #include "../node_alone.h"
 
 #define HELLO_ANSWER "%2\r\n$5\r\nproto\r\n:3\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n"
-#define REST_OF_GREETING "=59\r\ntxt:id=7 addr=10.0.0.9:7 laddr=10.0.0.1:6379 fd=8 name=redl\r\n$3\r\nsha\r\n$3\r\nsha\r\n"
+#define REST_OF_GREETING                                                                                                           \
+    "=59\r\ntxt:id=7 addr=10.0.0.9:7 laddr=10.0.0.1:6379 fd=8 name=redl\r\n$8\r\nrun_id:a\r\n$3\r\nsha\r\n$3\r\nsha\r\n"
 
 static char subscribe[64];
 

@@ -30,7 +30,7 @@ static void the_handshake_is_one_write(void **state)
         if (i >= 3)
             assert_string_equal(next_command(&alone.node, fake.now), "SELECT 12");
         expect_sent(AFTER_HELLO);
-        const char *answers = "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n";
+        const char *answers = "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n";
         receive(answers + 5 * (2 - (i % 3 != 0) - (i >= 3)));
         expect_state(RLI_NODE_READY);
         expect_sent(SET("a"));
@@ -42,7 +42,8 @@ static void the_handshake_is_one_write(void **state)
 /* S4.1 and design 2: what is asked meanwhile waits, and goes out in order once the last answer of the handshake is there. */
 static void requests_wait_for_the_handshake_in_order(void **state)
 {
-    static const char answers[] = NO_HELLO "+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n$3\r\nsha\r\n$3\r\nsha\r\n";
+    static const char answers[] =
+        NO_HELLO "+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n$8\r\nrun_id:a\r\n$3\r\nsha\r\n$3\r\nsha\r\n";
     (void)state;
     begin();
     ask(RLI_SET, "a", 250 * MS);
@@ -113,9 +114,9 @@ static void failing_auth_or_select_ends_it(void **state)
 static void other_failures_do_not(void **state)
 {
     (void)state;
-    for (int failing = 3; failing < 7; failing++) {
+    for (int failing = 3; failing < 8; failing++) {
         begin_greeting();
-        for (int i = 0; i < 7; i++)
+        for (int i = 0; i < 8; i++)
             receive(i == failing ? "-NOPERM this user has no permissions\r\n" : "+OK\r\n");
         expect_state(RLI_NODE_READY);
         expect_sent(SET("a"), RELEASE("b"));
@@ -174,7 +175,7 @@ static void expect_unreachable(void)
 /* Nothing was asked yet: whoever waited may be sure that it did not act (no "unknown"). */
 static void the_stream_may_end_anywhere_in_the_handshake(void **state)
 {
-#define OTHER_ANSWERS "+OK\r\n+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n+OK\r\n+OK\r\n"
+#define OTHER_ANSWERS "+OK\r\n+OK\r\n$33\r\nid=7 addr=10.0.0.9:7 user=default\r\n$8\r\nrun_id:a\r\n+OK\r\n+OK\r\n"
     static const char with_hello[] = "+OK\r\n" NO_HELLO OTHER_ANSWERS, without[] = "+OK\r\n" OTHER_ANSWERS;
     const size_t hello_end = strlen("+OK\r\n" NO_HELLO);
 
@@ -225,7 +226,7 @@ static void an_answer_too_many_after_the_handshake(void **state)
     rli_node_connected(&alone.node, fake.now);
     rli_node_withdraw(&alone.node, &a->request);
     expect_want(RLI_WANT_CONNECT);
-    receive(NO_HELLO "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+    receive(NO_HELLO "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
     expect_state(RLI_NODE_OFF);
     expect_want(RLI_WANT_CLOSE);
     expect_log("");
@@ -253,8 +254,8 @@ static void the_own_id_is_learned_whole_or_not_at_all(void **state)
         bool last = i == sizeof infos / sizeof *infos;
         if (last)
             snprintf(info, sizeof info, "id=9 addr=%0300d", 1);
-        snprintf(bytes, sizeof bytes, NO_HELLO "+OK\r\n$%zu\r\n%s\r\n+OK\r\n+OK\r\n", strlen(last ? info : infos[i].info),
-                 last ? info : infos[i].info);
+        snprintf(bytes, sizeof bytes, NO_HELLO "+OK\r\n$%zu\r\n%s\r\n$8\r\nrun_id:a\r\n+OK\r\n+OK\r\n",
+                 strlen(last ? info : infos[i].info), last ? info : infos[i].info);
         begin();
         ask(RLI_SET, "a", 250 * MS);
         rli_node_connected(&alone.node, fake.now);
@@ -1184,7 +1185,7 @@ static void memory_may_be_short_anywhere(void **state)
         rli_node_connected(&alone.node, fake.now);
         if (alone.node.state == RLI_NODE_GREETING) {
             expect_sent(GREETING);
-            receive(NO_HELLO "+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+            receive(NO_HELLO "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
         }
         calls = fake.calls - calls;
         fake.fail_at = 0;

@@ -60,38 +60,62 @@ static void nothing_is_sent_a_third_time(void **state)
 }
 
 /* S3.4, however the connection ends. */
-static void a_lost_fenced_write_is_killed_over_tcp(void **state)
+static void a_lost_acquire_is_killed(void **state)
 {
     (void)state;
-    for (int over_tcp = 0; over_tcp < 2; over_tcp++)
-        for (int way = 0; way < 4; way++) {
-            begin_ready();
-            if (!over_tcp)
-                strcpy(alone.node.conn.self.address, way ? "/run/a:1/redis.sock:0" : "/run/cut/short:");
-            ask(RLI_EXTEND, "a", 250 * MS);
-            ask(RLI_STORE, "b", 250 * MS);
-            while (next_command(&alone.node, fake.now))
-                ;
-            receive(":1\r\n");
-            if (way == 0)
-                stream_ends();
-            else if (way == 1)
-                rli_node_reopen(&alone.node, fake.now);
-            else if (way == 2)
-                rli_node_give_up_silent(&alone.node, fake.now);
-            else
-                receive("!\r\n");
-            ask(RLI_EXTEND, "c", 250 * MS);
-            connect_as(8);
-            const char *command = next_command(&alone.node, fake.now);
+    for (int way = 0; way < 4; way++) {
+        begin_ready();
+        ask(RLI_EXTEND, "a", 250 * MS);
+        ask(RLI_SET, "b", 250 * MS);
+        while (next_command(&alone.node, fake.now))
+            ;
+        receive(":1\r\n");
+        if (way == 0)
+            stream_ends();
+        else if (way == 1)
+            rli_node_reopen(&alone.node, fake.now);
+        else if (way == 2)
+            rli_node_give_up_silent(&alone.node, fake.now);
+        else
+            receive("!\r\n");
+        if (alone.node.state == RLI_NODE_DRAINING)
+            stream_ends();
+        ask(RLI_EXTEND, "c", 250 * MS);
+        connect_as(8);
+        assert_string_equal(next_command(&alone.node, fake.now), KILL("7"));
+        forget_log();
+        end();
+    }
+}
 
-            if (over_tcp)
-                assert_string_equal(command, KILL("7"));
-            else
-                assert_null(strstr(command, "CLIENT KILL"));
-            forget_log();
-            end();
-        }
+/* S3.4: after a restart, another client may have the lost connection's id and address. */
+static void only_the_same_run_is_sent_a_kill(void **state)
+{
+    static const char a[] = "$8\r\nrun_id:a\r\n", b[] = "$8\r\nrun_id:b\r\n", zero[] = "$8\r\nrun_id:0\r\n",
+                      denied[] = "-NOPERM no\r\n";
+    static const struct {
+        const char *before, *after;
+        bool kills, blind;
+    } cases[] = {{a, a, true, false},      {a, b, false, false},          {a, denied, false, true},
+                 {denied, a, false, true}, {denied, denied, false, true}, {zero, zero, false, true}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        begin();
+        alone.says_of_run = cases[i].before;
+        ask(RLI_SET, "a", 250 * MS);
+        connect_as(7);
+        expect_sent(SET("a"));
+        stream_ends();
+        alone.says_of_run = cases[i].after;
+        ask(RLI_SET, "b", 250 * MS);
+        connect_as(8);
+        if (cases[i].kills)
+            expect_sent(KILL("7"), SET("b"));
+        else
+            expect_sent(SET("b"));
+        assert_int_equal(alone.node.ghosts.blind, cases[i].blind);
+        end();
+    }
 }
 
 /* What is sent again stands before what the loss of the others brought about, and that before what comes later. */
@@ -230,7 +254,7 @@ static void the_second_connection_may_fail_too(void **state)
 
 /* ---- The old connection is ended on the server first (S3.4) --------------------------------------------------------------------------- */
 
-/* ... if a creating request or a fenced write was unanswered on it; then what is owed, then what waits. */
+/* ... if a creating request was unanswered on it; then what is owed, then what waits. */
 static void kill_then_owed_then_waiting(void **state)
 {
     (void)state;
@@ -243,7 +267,7 @@ static void kill_then_owed_then_waiting(void **state)
         ask(RLI_SET, "c", 250 * MS);
         pass(20 * MS);
         connect_as(8);
-        if (kind == RLI_SET || kind == RLI_TOP_UP || kind == RLI_GRANT || kind == RLI_STORE)
+        if (kind == RLI_SET || kind == RLI_TOP_UP || kind == RLI_GRANT)
             expect_sent(KILL("7"), RELEASE("b"), SET("c"));
         else
             expect_sent(RELEASE("b"), SET("c"));
@@ -356,7 +380,7 @@ static void without_kill_the_node_is_blind(void **state)
     ask(RLI_SET, "a", 250 * MS);
     rli_node_connected(&alone.node, fake.now);
     expect_sent(GREETING);
-    receive(NO_HELLO "+OK\r\n-ERR unknown subcommand\r\n+OK\r\n+OK\r\n");
+    receive(NO_HELLO "+OK\r\n-ERR unknown subcommand\r\n$8\r\nrun_id:a\r\n+OK\r\n+OK\r\n");
     stream_ends();
     forget_log();
     ask(RLI_RELEASE, "b", 250 * MS);
@@ -375,7 +399,7 @@ static void the_id_is_learned_anew(void **state)
     ask(RLI_SET, "a", 250 * MS);
     rli_node_connected(&alone.node, fake.now);
     expect_sent(GREETING);
-    receive(NO_HELLO "+OK\r\n-ERR unknown subcommand\r\n+OK\r\n+OK\r\n");
+    receive(NO_HELLO "+OK\r\n-ERR unknown subcommand\r\n$8\r\nrun_id:a\r\n+OK\r\n+OK\r\n");
     expect_sent(SET("a"));
     stream_ends();
     ask(RLI_RELEASE, "b", 250 * MS);
@@ -818,7 +842,8 @@ int main(void)
         cmocka_unit_test(an_idle_connection_that_ends_is_no_failure),
         cmocka_unit_test(a_connection_that_answered_nothing_is_useless),
         cmocka_unit_test(the_second_connection_may_fail_too),
-        cmocka_unit_test(a_lost_fenced_write_is_killed_over_tcp),
+        cmocka_unit_test(a_lost_acquire_is_killed),
+        cmocka_unit_test(only_the_same_run_is_sent_a_kill),
         cmocka_unit_test(kill_then_owed_then_waiting),
         cmocka_unit_test(the_kill_does_not_depend_on_the_new_id),
         cmocka_unit_test(kill_is_repeated_until_answered),

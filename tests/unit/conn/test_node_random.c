@@ -30,7 +30,6 @@ static struct {
     int killed[16], killed_count; /* on this connection */
     bool creating_lost;           /* in the call that just ended */
 
-    const struct rli_request *store; /* the last fenced write that is unanswered */
 } w;
 
 static uint64_t draw(uint64_t n)
@@ -154,10 +153,12 @@ static bool serve(void)
         reply("!\r\n"); /* whatever it then does */
     if (w.commands++ == 0)
         w.commands += !ts_resp_is(&words, "HELLO");
-    if (w.commands <= 5) {
+    if (w.commands <= 6) {
         int length = snprintf(info, sizeof info, "id=%d addr=10.0.0.9:%d", w.id, w.id);
         if (w.commands == 3)
             reply("$%d\r\n%s\r\n", length, info);
+        else if (w.commands == 4)
+            reply("$8\r\nrun_id:a\r\n");
         else
             reply("+OK\r\n");
     } else if (ts_resp_is(&words, "CLIENT KILL")) {
@@ -290,7 +291,7 @@ static void check_node(void)
     }
 }
 
-/* Calls into the node, and keeps book of the connections lost with a creating request or a fenced write unanswered. */
+/* Calls into the node, and keeps book of the connections lost with a creating request unanswered. */
 static void happen(void (*event)(void))
 {
     bool was_ready = alone.node.state == RLI_NODE_READY;
@@ -298,14 +299,11 @@ static void happen(void (*event)(void))
     uint32_t kills = alone.node.ghosts.lost_count;
 
     w.creating_lost = false;
-    w.store = NULL;
-    for (const struct rli_request *r = alone.node.owed.first; r; r = r->next)
-        w.store = r->stores ? r : w.store;
     event();
     forget_log();
     if (was_ready && kills && !alone.node.ghosts.lost_count)
         w.to_kill_count = 0;
-    if (was_ready && (w.creating_lost || w.store) && alone.node.state != RLI_NODE_READY && id) {
+    if (was_ready && w.creating_lost && alone.node.state != RLI_NODE_READY && id) {
         if (w.to_kill_count == RLI_MAX_LOST)
             memmove(w.to_kill, w.to_kill + 1, --w.to_kill_count * sizeof *w.to_kill);
         w.to_kill[w.to_kill_count].id = (int)id;
@@ -379,8 +377,6 @@ static void everything_settles(void)
 /* S3.5: the log is not kept here; each answer names its request. */
 static void check_answer(const struct rli_request *request, const struct rli_reply *answer)
 {
-    if (request == w.store)
-        w.store = NULL;
     check(round_of(request)->kind == RLI_INFO ||
           (answer->type == RLI_INTEGER && answer->integer == atoi(name_of(round_of(request)))));
 }

@@ -333,6 +333,11 @@ static void storing_shows_the_token(void **state)
             s.fence = 1;
             say(&w, W("1"));
             say_token(&w);
+            s.place = "a:2";
+            s.place_len = 3;
+            s.replaces = "b:1";
+            say(&w, W("a:2"));
+            say(&w, W("b:1"));
             if (length >= 0) {
                 s.value = value;
                 s.value_len = (size_t)length;
