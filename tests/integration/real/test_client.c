@@ -7,6 +7,7 @@
 #include "hostile.h"
 #include "sha1.h"
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -327,6 +328,23 @@ static void one_right_too_few(void **state)
         }
     }
     ts_command(P1, "ACL DELUSER least");
+}
+
+/* A stream is closed while the client exists, so its socket is the first to want that number. */
+static void a_closed_stream_gets_a_placeholder(void **state)
+{
+    rl_client *client = patient(ts_server_url(P1));
+    int saved = dup(STDERR_FILENO);
+    rl_lock *lock = NULL;
+    (void)state;
+    close(STDERR_FILENO);
+    int rc = rl_acquire(client, "job", LONG, 0, &lock), flags = fcntl(STDERR_FILENO, F_GETFL);
+    dup2(saved, STDERR_FILENO);
+    close(saved);
+    ts_equal(rc, RL_OK);
+    ts_equal(flags & O_ACCMODE, O_RDONLY);
+    ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
 }
 
 /* CLIENT LIST names the library, where the server is new enough for that (7.2). */
@@ -1287,6 +1305,7 @@ int main(void)
         REAL_TEST(the_least_rights),
         REAL_TEST(one_right_too_few),
         REAL_TEST(the_library_is_named),
+        REAL_TEST(a_closed_stream_gets_a_placeholder),
         REAL_TEST(without_what_is_only_useful),
         REAL_TEST(the_least_rights_with_a_fence),
         REAL_TEST(one_right_too_few_for_a_fence),
