@@ -20,8 +20,6 @@ struct rli_saved_canary {
 
 /* Does the canary name this run of the server and its count of evictions, as a client with the tool's `trust` sees it? */
 bool rli_canary_is_current(const struct rli_maintenance *m, const struct rli_canary *canary, const struct rli_server_info *info);
-/* Returns the Sentinels' epoch that the canary names, or -1. */
-int64_t rli_canary_epoch(const struct rli_canary *canary);
 /* Writes the ids that a canary names on this server, with the epoch unless that is -1. */
 void rli_name_run(const struct rli_server_info *info, int64_t epoch, char ret[RLI_MAX_CANARY]);
 void rli_marker_key(const char *canary_key, char ret[RLI_MAX_OWN_KEY]);

@@ -46,6 +46,14 @@ bool rli_has_hash_tag(const char *key, size_t key_len)
     return find_tag(key, key_len, &tag) > 0;
 }
 
+bool rli_same_hash_tag(const char *a, size_t a_len, const char *b, size_t b_len)
+{
+    const char *a_tag = "", *b_tag = "";
+    size_t length = find_tag(a, a_len, &a_tag);
+
+    return length && find_tag(b, b_len, &b_tag) == length && memcmp(a_tag, b_tag, length) == 0;
+}
+
 bool rli_has_stray_brace(const char *key, size_t key_len)
 {
     return key_len && (memchr(key, '{', key_len) || memchr(key, '}', key_len)) && !rli_has_hash_tag(key, key_len);

@@ -15,6 +15,9 @@ uint16_t rli_hash_slot(const char *key, size_t key_len);
 /* Is there a non-empty text between the first '{' and the next '}'? */
 bool rli_has_hash_tag(const char *key, size_t key_len);
 
+/* Do both have a hash tag, and the same? Equal slots are not enough for a proxy, which has another hash function. */
+bool rli_same_hash_tag(const char *a, size_t a_len, const char *b, size_t b_len);
+
 /* Does the text contain a brace, but no hash tag? A cluster cannot serve such a prefix or key: the lock's counter and
  * queue would lie in another slot (sidekey.h). */
 bool rli_has_stray_brace(const char *key, size_t key_len);

@@ -243,8 +243,16 @@ def drill_keeps_its_verdicts(old, new):
         expect(before <= after, f"bench --drill --json lacks {sorted(before - after)}")
 
 
+class OnTcp(Sentinel):
+    """A primary with a port, whose Sentinel no client uses."""
+
+    def start(self, stack):
+        super().start(stack)
+        self.urls = f"redis://127.0.0.1:{self.port}"
+
+
 def tcp_urls_and_bash(old, new):
-    with vouched(old, Sentinel(epoch=0)) as servers:
+    with vouched(old, OnTcp(epoch=0)) as servers:
         env = {"REDLATCH_URLS": f"tcp://127.0.0.1:{servers.port}", "SHELL": "/bin/bash"}
         for version in (old, new):
             done = version.tool(servers, "run", "job", "-c", "echo $0", env=env)
@@ -253,7 +261,7 @@ def tcp_urls_and_bash(old, new):
 
 def user_in_the_query(old, new):
     """The last password only looks like a query."""
-    with vouched(old, Sentinel(epoch=0)) as servers:
+    with vouched(old, OnTcp(epoch=0)) as servers:
         servers.command("ACL", "SETUSER", "me@corp", "on", ">secret", ">a?user=b", "~*", "&*", "+@all")
         for form in (":secret@{}?user=me%40corp", "{}?user=me%40corp&password=secret&pool_size=3", "me@corp:a?user=b@{}"):
             env = {"REDLATCH_URLS": "redis://" + form.format(f"127.0.0.1:{servers.port}")}

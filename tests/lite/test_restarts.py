@@ -77,6 +77,31 @@ def grace_after_data_loss(one, two):
         assert node("GET", CANARY) == canary, "the two replace each other's canary"
 
 
+@case_with([False], [True])
+def canary_of_sentinel_clients_refuses_locks(is_outdated):
+    """Its epoch shows clients that would follow a failover. Deleting it is the way back to plain URLs."""
+    node = Server()
+    holder, brief = Client([node]), Client([node], max_ttl_ms=500)
+    holder("acquire held 60000 0")
+    canary = f"v1:fedcba9876543210:{'1' * 40 if is_outdated else node.field('run_id')}:{node.field('master_replid')}:e12:0"
+    node("SET", CANARY, canary)
+    for _ in range(2):
+        holder("extend 60000", NO_QUORUM)
+        assert "their redis+sentinel:// URL" in brief("acquire job 500 0", NO_QUORUM).error
+    assert node("GET", CANARY) == canary and not node("EXISTS", KEY)
+    node("DEL", CANARY)
+    begun = now_ms()
+    brief("acquire job 500 30000")
+    assert now_ms() >= begun + 500
+
+
+@case
+def replication_id_is_no_epoch():
+    node = Server()
+    node("SET", CANARY, f"v1:fedcba9876543210:{node.field('run_id')}:e{'1' * 39}:0")
+    Client([node])("acquire job 60000 0", OK, BUSY)
+
+
 @case_with([0], [1], [3])
 def marked_canary_counts_from_its_birth(count):
     node = Server()

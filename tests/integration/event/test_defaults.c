@@ -175,6 +175,26 @@ static void a_multi_lock_fails_beside_a_longer_lease(void **state)
     rl_client_free(holder);
 }
 
+static void a_multi_lock_behind_a_proxy_needs_a_common_tag(void **state)
+{
+    static const char *const apart[] = {"desk", "job"}, *const together[] = {"{a}desk", "{a}job"};
+    rl_request request = {.size = sizeof request, .ttl_ms = SOON};
+    rl_options options = defaults();
+    struct call call = {0};
+    struct loop loop;
+    (void)state;
+
+    options.proxy = 1;
+    start_with(&loop, ts_server_url(P1), options);
+    ts_equal(rl_async_acquire_all(loop.async, apart, NULL, 2, &request, on_acquired, &call, NULL), RL_E_UNSUPPORTED);
+    ts_check(strstr(rl_last_error(), "common hash tag"), "%s", rl_last_error());
+    ts_equal(rl_async_acquire_all(loop.async, together, NULL, 2, &request, on_acquired, &call, NULL), RL_OK);
+    AWAIT(&loop, call.times);
+    ts_equal(call.status, RL_OK);
+    ts_equal(release(&loop, call.lock), RL_OK);
+    loop_end(&loop);
+}
+
 /* Returns the event of that kind, and passes over the others. */
 static rl_election_event stand_until(rl_client *client, int64_t lease_ms, int kind, rl_election **ret_election)
 {
@@ -277,7 +297,7 @@ int main(void)
         REAL_TEST(a_longer_lease_fails_each_kind_of_call),       REAL_TEST(a_longer_lease_on_three_servers_fails_each_kind_of_call),
         REAL_TEST(waiters_fail_when_a_longer_lease_comes_first), REAL_TEST(a_multi_lock_fails_beside_a_longer_lease),
         REAL_TEST(a_candidate_fails_beside_a_longer_lease),      REAL_TEST(a_try_lock_on_a_hash_stays_busy),
-        REAL_TEST(a_hand_off_does_not_count_after_an_eviction),
+        REAL_TEST(a_hand_off_does_not_count_after_an_eviction),  REAL_TEST(a_multi_lock_behind_a_proxy_needs_a_common_tag),
     };
     return REAL_RUN("defaults", tests);
 }

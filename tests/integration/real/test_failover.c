@@ -266,10 +266,8 @@ static void t5_another_epoch_is_a_data_loss(void **state)
 {
     (void)state;
     start_service();
-    rl_client *client = strict_client(service.url, TIMEOUT), *plain = strict_client(ts_server_url(P1), SOON);
+    rl_client *client = strict_client(service.url, TIMEOUT);
 
-    ts_equal(rl_release(taken(plain, "job", LONG)), RL_OK); /* it accepts a canary with an epoch */
-    rl_client_free(plain);
     announce(P1, 3);
     expect_refusal(client, "job", RL_BUSY, RL_NODE_GRACE, "");
     ts_check(strstr(ts_command(P1, "GET " CANARY), ":e3:"), "the canary lacks the epoch");

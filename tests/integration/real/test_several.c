@@ -253,6 +253,43 @@ static void a_stopped_server(void **state)
     rl_client_free(client);
 }
 
+static void a_proxy_needs_a_common_tag(void **state)
+{
+    static const struct {
+        const char *prefix, *names[3];
+        size_t count;
+        int status;
+    } cases[] = {
+        {"rl:", {"a", "b"}, 2, RL_E_UNSUPPORTED},
+        {"rl:", {"{t}a", "{t}b", "{u}c"}, 3, RL_E_UNSUPPORTED},
+        {"rl:", {"{t}a", "{tt}b"}, 2, RL_E_UNSUPPORTED},
+        {"rl:", {"{}a", "{}b"}, 2, RL_E_UNSUPPORTED},
+        {"rl:", {"{t}", "t"}, 2, RL_E_UNSUPPORTED},
+        {"rl:", {"{t1772}", "{t4000}"}, 2, RL_E_UNSUPPORTED}, /* These have one hash slot. */
+        {"{}:", {"{t}a", "{t}b"}, 2, RL_E_UNSUPPORTED},
+        {"rl:", {"a"}, 1, RL_OK},
+        {"rl:", {"{t}a", "b{t}", "c{t}{u}"}, 3, RL_OK},
+        {"{rl}:", {"a", "{t}b"}, 2, RL_OK},
+    };
+    rl_report *report = new_report();
+    rl_options options;
+
+    (void)state;
+    rl_options_init(&options);
+    options.node_timeout_ms = SOON;
+    options.trust = RL_TRUST_ALL;
+    options.proxy = 1;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        options.prefix = cases[i].prefix;
+        rl_client *client = client_with(ts_server_url(P1), &options);
+        int rc = try_all(client, cases[i].names, cases[i].count, report);
+        ts_check(rc == cases[i].status, "case %zu: %s", i, rl_strstatus(rc));
+        ts_check(rc == RL_OK || strstr(rl_last_error(), "common hash tag"), "case %zu: %s", i, rl_last_error());
+        rl_client_free(client);
+    }
+    rl_report_free(report);
+}
+
 /* Two of three grant all, and nobody hears of it. */
 static void answers_that_are_lost(void **state)
 {
@@ -509,6 +546,7 @@ int main(void)
         REAL_TEST(renewed_together),
         REAL_TEST(many_are_renewed_each_by_itself),
         REAL_TEST(in_cluster_mode),
+        REAL_TEST(a_proxy_needs_a_common_tag),
     };
     return REAL_RUN("several", tests);
 }

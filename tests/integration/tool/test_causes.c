@@ -241,6 +241,8 @@ static void start_servers(enum kind kind)
     for (int setup = 0; setup < (whole_table && TS_TLS ? SETUPS : ENCRYPTED); setup++) {
         options[setup].shards = options[setup].sentinels = 1;
         sentinels[setup] = kind != CLUSTER || setup == OPEN ? ts_sentinel_start(&options[setup]) : NULL;
+        if (kind == PLAIN) /* The canary of Sentinel's clients would refuse a plain URL. */
+            assert_true(ts_vouch(sentinels[setup]->members[0].server, "rl:"));
         clusters[setup] = kind == CLUSTER && (whole_table || setup == OPEN) ? ts_cluster_start(&options[setup]) : NULL;
     }
 }

@@ -466,6 +466,28 @@ static void several_prefixes_and_databases(void **state)
     ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "", "x"), 0);
 }
 
+/* The server starts empty. Clients with a plain URL get no locks under a canary with an epoch (T18). */
+static void an_epoch_stays_with_its_prefix(void **state)
+{
+    ts_server *own = used_server_with(NULL);
+    char canary[200];
+    (void)state;
+
+    snprintf(canary, sizeof canary, "%s", ts_ok(own, "GET " CANARY));
+    *strrchr(canary, ':') = '\0';
+    ts_ok(own, "SET " CANARY " %s:e7:0", canary);
+    ts_equal(pre_stop(own), 0);
+    start_again(own);
+    ts_equal(post_start(own), 1);
+    ts_check(strstr(ts_ok(own, "GET " CANARY), ":e7:"), "the epoch is gone");
+
+    ts_equal(client("trust", "--vouch", "--yes", "--prefix", "app:"), 0);
+    ts_equal(run_hook("ExecStop", own, ts_server_url(own), "0:app:"), 0);
+    start_again(own);
+    ts_equal(run_hook("ExecStartPost", own, ts_server_url(own), "0:app:"), 1);
+    ts_equal(client("lock", "-n", "--ttl", "1h", "--prefix", "app:", "x"), BUSY);
+}
+
 static void one_prefix_in_two_databases(void **state)
 {
     ts_server *own = used_server(SAVING);
@@ -626,6 +648,7 @@ int main(void)
         ts_test(the_drop_in_stops_first),
         ts_test(several_prefixes_and_databases),
         ts_test(one_prefix_in_two_databases),
+        ts_test(an_epoch_stays_with_its_prefix),
         ts_test(a_failure_after_the_pause_names_it),
         ts_test(post_start_names_the_pause_of_a_server_that_still_runs),
         ts_test(a_denied_command_is_no_proof),

@@ -47,7 +47,7 @@ static void a_useless_address_is_left(bool cluster)
 /* A Sentinel fails the handshake of a plain URL, and a replica its writes. */
 static void a_plain_url_leaves_useless_addresses(bool cluster)
 {
-    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1, .sentinels = 1});
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1, .sentinels = 1, .unvouched = true});
     vouch_for(d->members[0].url, NULL);
     RESOLVE_TO(source_port(d, 0), d->members[0].port);
     rl_client *client = strict_client("redis://" SEED_NAME, SOON);

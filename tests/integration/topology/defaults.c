@@ -114,7 +114,110 @@ static void a_longer_lease_fails_at_once(bool cluster)
     rl_client_free(holder);
 }
 
+/* ---- A plain URL beside Sentinel URLs (T18) --------------------------------------------------- */
+
+#define CANARY_KEY "rl:redlatch-trust"
+
+static void expect_plain_refusal(const char *url)
+{
+    rl_options options = options_with(SOON, 300);
+    rl_lock *none;
+
+    options.trust = RL_TRUST_DEFAULT;
+    for (int event = 0; event < 2; event++) {
+        struct session session;
+        session_begin(&session, event);
+        ts_equal(session_new(&session, url, &options), RL_OK);
+        ts_equal(session_acquire(&session, "x", SOON, 0, &none), RL_E_NO_QUORUM);
+        ts_equal(session_acquire(&session, "x", SOON, RL_FOREVER, &none), RL_E_NO_QUORUM);
+        ts_check(event || strstr(rl_last_error(), "their redis+sentinel:// URL") != NULL, "%s", rl_last_error());
+        session_end(&session);
+    }
+}
+
+/* Nothing that a plain URL does may remove the only sign of the other clients. */
+static void expect_canary_to_stay(ts_server *server, const char *url)
+{
+    rl_client *plain = trusting_up_to(url, RL_TRUST_DEFAULT, 0);
+    rl_report *report = new_report();
+    char *before = ts_get(server, CANARY_KEY);
+
+    expect_plain_refusal(url);
+    ts_equal(rl_client_check(plain, report), RL_E_NO_QUORUM);
+    ts_equal(said(report, 0).hint, RL_HINT_SENTINEL_CLIENTS);
+    ts_equal(rl_client_vouch(plain, report), RL_E_NO_QUORUM);
+    ts_equal(said(report, 0).hint, RL_HINT_SENTINEL_CLIENTS);
+    assert_true(ts_holds(server, CANARY_KEY, before));
+    free(before);
+    rl_report_free(report);
+    rl_client_free(plain);
+}
+
+static void a_plain_url_only_inspects(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_client *holder = default_client(d, 0), *plain = trusting_up_to(d->members[0].url, RL_TRUST_DEFAULT, 0);
+    rl_lock *lock = must_acquire(holder, "x", LONG);
+
+    expect_canary_to_stay(first_primary(d), d->members[0].url);
+    ts_equal(rl_inspect(plain, "x", 1, NULL), RL_BUSY);
+    ts_equal(rl_release(lock), RL_OK);
+    ts_equal(rl_inspect(plain, "x", 1, NULL), RL_OK);
+    expect_plain_refusal(d->members[0].url);
+    cycle(holder, "x", LONG);
+    rl_client_free(holder);
+    rl_client_free(plain);
+}
+
+static void a_plain_url_leaves_an_outdated_canary(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+
+    ts_ok(first_primary(d), "SAVE");
+    ts_server_kill(first_primary(d));
+    ts_server_restart(first_primary(d));
+    assert_true(ts_exists(first_primary(d), CANARY_KEY));
+    expect_canary_to_stay(first_primary(d), d->members[0].url);
+}
+
+/* Deleting the canary is the manual's way back to plain URLs. Here a client with a Sentinel URL was overlooked. */
+static void a_plain_url_locks_until_a_sentinel_client_comes(bool cluster)
+{
+    enum { TTL_MS = 500 };
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    rl_client *plain[3], *brief = trusting_up_to(d->members[0].url, RL_TRUST_DEFAULT, TTL_MS), *other = default_client(d, 0);
+
+    ts_equal(refused(brief, "x", TTL_MS, 0, NULL), RL_E_NO_QUORUM);
+    ts_del(first_primary(d), CANARY_KEY);
+    int64_t start = ts_mono_ms();
+    rl_lock_free(must_acquire(brief, "x", TTL_MS));
+    ts_check(ts_mono_ms() - start >= TTL_MS, "there was no grace period");
+
+    for (int i = 0; i < 3; i++) {
+        plain[i] = trusting_up_to(d->members[0].url, RL_TRUST_DEFAULT, 0);
+        ts_equal(rl_client_vouch(plain[i], NULL), RL_OK);
+    }
+    cycle(plain[1], "y", LONG);
+    rl_lock *lock = must_acquire(plain[0], "held", LONG);
+    ts_equal(rl_client_vouch(other, NULL), RL_OK); /* So no grace period can be the reason for what follows. */
+    for (int i = 0; i < 2; i++) {
+        ts_equal(rl_extend(lock, LONG, NULL), RL_E_NO_QUORUM);
+        ts_equal(refused(plain[1], "y", LONG, 0, NULL), RL_E_NO_QUORUM);
+    }
+    ts_equal(rl_client_vouch(plain[2], NULL), RL_E_NO_QUORUM);
+    ts_equal(rl_release(lock), RL_OK);
+    cycle(other, "held", LONG);
+    for (int i = 0; i < 3; i++) {
+        rl_client_free(plain[i]);
+    }
+    rl_client_free(brief);
+    rl_client_free(other);
+}
+
 const struct topology_case default_cases[] = {
+    CASE(a_plain_url_only_inspects, SENTINEL | QUICK),
+    CASE(a_plain_url_leaves_an_outdated_canary, SENTINEL | QUICK),
+    CASE(a_plain_url_locks_until_a_sentinel_client_comes, SENTINEL | QUICK),
     CASE(a_check_starts_every_grace_period, BOTH | QUICK),
     CASE(an_old_placeholder_is_a_data_loss, CLUSTER),
     CASE(an_eviction_pauses_its_shard, BOTH | QUICK),

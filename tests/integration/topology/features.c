@@ -549,7 +549,7 @@ static void session_cycle_on(struct session *session, ts_server *primary)
 /* The URL has no password, and a name that only the callback knows. Its peer shows that the source is local (T8). */
 static void connect_callback_through_a_failover(bool cluster)
 {
-    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1, .password = "data"});
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.replicas = 1, .sentinels = 1, .password = "data"});
     static struct dialer dialers[2];
     struct session sessions[2];
     char url[128];

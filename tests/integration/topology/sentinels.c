@@ -411,20 +411,57 @@ static int notices_of(const char *url, char ret_text[1024])
     return count;
 }
 
+static const char *url_of_first(const ts_deployment *d, int count)
+{
+    static char url[URL];
+    int length = snprintf(url, sizeof url, "redis+sentinel://");
+    for (int i = 0; i < count; i++) {
+        length += snprintf(url + length, sizeof url - (size_t)length, "127.0.0.1:%d%s", port_of_sentinel(d, i),
+                           i + 1 < count ? "," : "/" TS_SERVICE);
+    }
+    return url;
+}
+
 static void unlisted_ones_are_logged(bool cluster)
 {
     need_sentinel_discovery();
-    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinels = 4});
     char text[1024];
     vouch_for(d->url, NULL);
     RESOLVE_TO(port_of_sentinel(d, 0), port_of_sentinel(d, 1), port_of_sentinel(d, 2));
     ts_equal(notices_of(d->url, text), 0);
     ts_await_sentinels(d);
-    ts_equal(notices_of(url_by_name("?sentinels=3"), text), 0);
-    ts_server_kill(ts_sentinel_at(d, 1));
-    ts_server_kill(ts_sentinel_at(d, 2));
-    ts_equal(notices_of(url_by_name(""), text), 1); /* The URL has one host, so one Sentinel is its majority. */
-    ts_check(strstr(text, "\"sentinels\":3,\"listed\":1") != NULL && strstr(text, "?sentinels=") != NULL, "%s", text);
+    ts_equal(notices_of(url_by_name("?sentinels=4"), text), 0);
+    ts_equal(notices_of(url_of_first(d, 3), text), 1);
+    ts_check(strstr(text, "\"sentinels\":4,\"listed\":3") != NULL && strstr(text, "?sentinels=") != NULL, "%s", text);
+}
+
+/* T17 */
+static void a_short_list_must_be_complete(bool cluster)
+{
+    ts_deployment *d = start_deployment(cluster, (ts_deployment_options){.sentinels = 2});
+    rl_client *complete = strict_client(d->url, SOON);
+    rl_lock *lock = must_acquire(complete, "held", LONG);
+    expect_refusal(url_of_first(d, 1), RL_E_NO_QUORUM, "lists 1 of 2 Sentinels");
+
+    rl_client *waiter = strict_client(url_of_first(d, 1), SOON);
+    rl_report *report = new_report();
+    ts_equal(refused(waiter, "x", LONG, RL_FOREVER, report), RL_E_NO_QUORUM);
+    ts_equal(said(report, 0).hint, RL_HINT_UNLISTED_SENTINELS);
+    ts_equal(rl_client_check(waiter, report), RL_E_NO_QUORUM);
+    ts_equal(said(report, 0).hint, RL_HINT_UNLISTED_SENTINELS);
+    rl_report_free(report);
+    rl_client_free(waiter);
+
+    ts_server *added = ts_add_sentinel(d, first_primary(d));
+    WAIT_UNTIL(rl_extend(lock, LONG, NULL) == RL_E_NO_QUORUM && strstr(rl_last_error(), "lists 2 of 3 Sentinels") != NULL);
+    ts_server_kill(added);
+    for (int i = 0; i < 2; i++) {
+        ts_ok(ts_sentinel_at(d, i), "SENTINEL RESET " TS_SERVICE);
+    }
+    WAIT_UNTIL(rl_client_check(complete, NULL) == RL_OK);
+    rl_lock_free(lock);
+    rl_client_free(complete);
 }
 
 static bool is_reconfiguring(ts_server *sentinel)
@@ -490,6 +527,7 @@ const struct topology_case sentinel_cases[] = {
     CASE(writable_replicas_are_found, SENTINEL | QUICK),
     CASE(a_stranger_at_an_announced_address_has_no_vote, SENTINEL | QUICK),
     CASE(unlisted_ones_are_logged, SENTINEL | QUICK),
+    CASE(a_short_list_must_be_complete, SENTINEL | QUICK),
     CASE(the_leader_of_a_failover_votes, SENTINEL),
     {0},
 };
