@@ -409,6 +409,25 @@ static void an_earlier_eviction_is_no_obstacle(void **state)
     expect_skipped();
 }
 
+/* The restored canary would lack the epoch, which keeps plain URLs out (T18). */
+static void a_plain_url_leaves_the_canary_of_sentinel_clients(void **state)
+{
+    char canary[200], group[64];
+
+    (void)state;
+    deploy_plain("yes");
+    snprintf(canary, sizeof canary, "%s", ts_ok(primary, "GET " CANARY));
+    *strrchr(canary, ':') = '\0';
+    ts_ok(primary, "SET " CANARY " %s:e0:0", canary);
+    snprintf(group, sizeof group, "127.0.0.1:%d,127.0.0.1:%d", ts_server_port(primary), ts_server_port(replica));
+    own_handover("--check", "--group", group);
+    expect_output(78, "their redis+sentinel:// URL");
+    begin_listed(replica, primary);
+    fail_over_plain();
+    finish(1, "their redis+sentinel:// URL");
+    ts_check(strstr(ts_ok(replica, "GET " CANARY), ":e0:"), "the epoch is gone");
+}
+
 static void an_earlier_grace_period_is_no_success(void **state)
 {
     (void)state;
@@ -1287,6 +1306,7 @@ int main(void)
         without_sentinels(a_replica_evicts_locks),
         without_sentinels(the_old_primary_evicts_a_lock),
         without_sentinels(an_earlier_eviction_is_no_obstacle),
+        without_sentinels(a_plain_url_leaves_the_canary_of_sentinel_clients),
         without_sentinels(an_earlier_grace_period_is_no_success),
         without_sentinels(a_replica_has_fewer_databases),
         without_sentinels(an_unnoticed_crash_before_the_failover),

@@ -5,7 +5,7 @@
 
 #include "shard.h"
 
-/* Has the tool the permissions for it? Otherwise the reason is in m->why. */
+/* Has the tool the commands for it? It can do without CONFIG REWRITE. Otherwise the reason is in m->why. */
 bool demotion_is_permitted(struct shard *shard);
 /* Is that server a primary, and a former replica that has not restarted? Otherwise the reason is in m->why. */
 bool demotion_confirm(struct shard *shard, const struct rli_primary *successor);

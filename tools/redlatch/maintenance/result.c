@@ -92,7 +92,8 @@ static void save_role(struct shard *shard, const struct rli_primary *server, con
         shard_unchecked(shard, "whether the old primary has saved its role");
         return;
     }
-    bool is_by_design = shard->m.status == RL_E_AUTH || strstr(shard->m.why, "without a config file");
+    bool is_by_design =
+        shard->m.status == RL_E_AUTH || strstr(shard->m.why, "without a config file") || strcasestr(shard->m.why, "ERR unknown");
     say("%s%s may restart as a %s, since CONFIG REWRITE has failed: %s", is_by_design ? "" : "warning: ", name_of(server), old_role,
         shard->m.why);
 }
@@ -139,7 +140,6 @@ void result_check(struct rli_maintenance *m, const struct rli_primary *successor
     if (!expect(shard, successor_is_promoted, successor, "is not confirmed as the new primary"))
         return;
     save_role(shard, successor, "replica");
-    if (shard->demoted_at || !shard->paused_until || shard->may_demote) /* Otherwise the Sentinels demote it much later. */
-        check_old_primary(shard);
+    check_old_primary(shard);
     expect(shard, successor_takes_writes, successor, "is the new primary, but accepts no writes");
 }

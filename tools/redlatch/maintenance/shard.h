@@ -23,7 +23,7 @@ struct shard {
     bool candidates[RLI_MAX_MEMBERS]; /* These members may be promoted. */
     struct rli_primary sentinel;      /* This one is to lead the failover. */
     const struct rli_member *elect;   /* In a cluster, this one is to be promoted. */
-    bool coordinated, may_demote;
+    bool coordinated, may_rewrite;
     int64_t pause_ms, failover_timeout_ms, node_timeout_ms;
 
     /* failover.c leaves these for demotion.c. */
