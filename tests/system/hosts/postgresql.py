@@ -97,6 +97,48 @@ def like_an_advisory_lock(cluster, redis, pool):
     yield "both timeouts name the cause of an outage"
 
 
+def across_databases(cluster, redis):
+    cluster.value("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0")
+    cluster.value("\\connect latin", "CREATE EXTENSION pg_redlatch", "CREATE TABLE target AS SELECT 0 AS n")
+    with redis.held_by_another("müller"):
+        done = cluster.psql("\\connect latin", "SET lock_timeout = 100", "SELECT redlatch_xact_lock(U&'m\\00FCller')")
+    expect("lock timeout" in done.stderr, f"a held name in LATIN1: {done.stderr}")
+    yield "a name is the same lock in every encoding"
+
+    cluster.value(
+        "CREATE EXTENSION postgres_fdw",
+        f"CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '{cluster.home}', dbname 'latin')",
+        "CREATE USER MAPPING FOR test SERVER s OPTIONS (user 'test')",
+        "CREATE TABLE parent (n int) PARTITION BY LIST (n)",
+        "CREATE FOREIGN TABLE far PARTITION OF parent DEFAULT SERVER s OPTIONS (table_name 'target')",
+        "CREATE VIEW seen AS TABLE far",
+    )
+    writes = ["UPDATE far SET n = 1", "DELETE FROM seen", "INSERT INTO parent VALUES (1)", "COPY far FROM PROGRAM 'echo 1'"]
+    writes += ["TRUNCATE parent", "WITH gone AS (DELETE FROM far RETURNING n) TABLE gone"]
+    for write in writes:
+        for order in ((LOCK, write), (write, LOCK)):
+            done = cluster.psql("BEGIN", *order, "COMMIT")
+            expect("cannot write to the foreign table" in done.stderr, f"{order}: {done.stderr}")
+    expect_equal(cluster.value("TABLE far"), "0", "the foreign table")
+    yield "a transaction cannot both take a lock and write to a foreign table"
+
+    dropped = ["CREATE TABLE brief (n int)", "INSERT INTO brief VALUES (1)", "DROP TABLE brief"]
+    read = cluster.value("UPDATE far SET n = 2", "BEGIN", *dropped, LOCK, "TABLE far FOR UPDATE", "COMMIT", "DELETE FROM far")
+    expect_equal(read, "2", "the foreign table under a lock")
+    yield "it can read one, and other transactions can write to it"
+
+
+def with_a_transaction_timeout(cluster, redis):
+    """The connection check is pending from 100 ms on. The example puts that off for 5 s, which must not delay the timeout."""
+    settings = ["SET client_connection_check_interval = 100", "SET transaction_timeout = 1000", "\\timing on"]
+    with redis.held_by_another("job"):
+        ends = [cluster.psql(*settings, LOCK) for _ in range(3)]
+    expect(all("transaction timeout" in each.stderr for each in ends), f"the wait has ended with: {ends[0].stderr}")
+    took = min(float(re.search(r"Time: ([0-9.]+) ms", each.stdout)[1]) for each in ends)
+    expect(took < 4500, f"a timeout of 1 s took at least {took} ms")
+    yield "transaction_timeout ends a wait while connections are checked"
+
+
 def in_an_outage(cluster, redis):
     """A node timeout for each lock would add up to 25 s. After the pause of 11 s, the leases have ended too."""
     pid = redis.pid
@@ -148,6 +190,11 @@ def checks(directory):
         yield "an error releases the lock"
 
         yield from like_an_advisory_lock(cluster, redis, pool)
+        yield from across_databases(cluster, redis)
+        if int(cluster.value("SHOW server_version_num")) >= 170000:
+            yield from with_a_transaction_timeout(cluster, redis)
+        else:
+            print("skipped: transaction_timeout needs PostgreSQL 17")
         yield from in_an_outage(cluster, redis)
 
         steal = f"\\! redis-cli -p {redis.port} SET rl:job another PX 12000"
