@@ -3,6 +3,9 @@
 #define MAX_TTL "1h"
 #include "tool.h"
 
+#include <fcntl.h>
+#include <sys/ioctl.h>
+
 #define RIVAL "0123456789abcdef0123456789abcdef"
 
 static int exec_job(int out, void *arguments)
@@ -274,7 +277,62 @@ static void a_hangup_leaves_a_paused_job_alone(void **state)
     ts_check(ts_wait_absent(server, "rl:job", SOON), "the lock has outlived the job");
 }
 
-TOOL_MAIN(4, "suspended", ts_test(an_endless_wait_outlasts_an_outage_after_resuming), ts_test(so_does_one_that_could_not_reenter),
+static void hang_up_waiter(const char *command, bool gets_its_turn)
+{
+    hold();
+    struct tool terminal = start_on_terminal("sh", "-c", "set -m; \"$@\"; echo stopped; exec sleep 600", "sh", "env", "TREE=waiter",
+                                             TOOL, command, "-v", "-t", "6s", "job", "true");
+    await_waiter();
+    pid_t group = child_of(terminal.child.pid);
+    ts_check(group > 1 && kill(-group, SIGTSTP) == 0, "there is no job");
+    await_text(&terminal, "stopped");
+    if (gets_its_turn) {
+        unlock();
+        await_text(&terminal, "acquired");
+    }
+    ts_check(dup2(STDERR_FILENO, terminal.child.in) >= 0, "dup2: errno %d", errno);
+    ts_equal(end_of(&terminal), -SIGHUP);
+    for (int64_t end = ts_mono_ms() + SOON; count_tree("waiter") && !ts_is_past(end);)
+        ts_sleep_ms(10);
+    ts_check(!signal_tree("waiter", SIGKILL), "%s has outlived its terminal", command);
+    ts_del(server, "rl:job");
+}
+
+static void a_hangup_ends_a_suspended_waiter(void **state)
+{
+    (void)state;
+    hang_up_waiter("run", false);
+    hang_up_waiter("elect", false);
+    hang_up_waiter("run", true);
+}
+
+/* Without CAP_SYS_ADMIN, /dev/tty cannot be opened while the terminal is in exclusive mode. */
+static void a_busy_terminal_is_no_hangup(void **state)
+{
+    static const char shell[] = "set -m; [ $(id -u) != 0 ] || set -- setpriv --bounding-set -sys_admin \"$@\"\n"
+                                "\"$@\"; echo stopped; exec sleep 600";
+
+    (void)state;
+    struct tool terminal =
+        start_on_terminal("sh", "-c", shell, "sh", TOOL, "run", "-t", "6s", "-c", "job", "echo ready; exec sleep 600");
+    await_text(&terminal, "ready");
+    pid_t group = child_of(terminal.child.pid);
+    ts_check(group > 1 && kill(-group, SIGTSTP) == 0, "there is no job");
+    await_text(&terminal, "stopped");
+    int other_end = ioctl(terminal.child.in, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
+    ts_check(other_end >= 0 && ioctl(other_end, TIOCEXCL) == 0, "ioctl: errno %d", errno);
+    int rival = run_tool("run", "-t", "6s", "-w", "4s", "job", "true");
+
+    kill(-group, SIGKILL);
+    kill(terminal.child.pid, SIGKILL);
+    close(other_end);
+    ts_equal(end_of(&terminal), -SIGKILL);
+    ts_equal(rival, 75);
+    ts_check(ts_wait_absent(server, "rl:job", SOON), "the lock has outlived the job");
+}
+
+TOOL_MAIN(4, "suspended", ts_test(a_hangup_ends_a_suspended_waiter), ts_test(a_busy_terminal_is_no_hangup),
+          ts_test(an_endless_wait_outlasts_an_outage_after_resuming), ts_test(so_does_one_that_could_not_reenter),
           ts_test(a_hangup_ends_a_suspended_job), ts_test(a_hangup_leaves_a_paused_job_alone),
           ts_test(the_wait_counts_from_its_start), ts_test(every_gives_up_after_its_retry_time),
           ts_test(every_retries_only_for_the_rest_of_that_time), ts_test(a_command_that_has_started_keeps_its_lock),

@@ -3,6 +3,7 @@
 #include "enclosing.h"
 
 #include "common/servers.h"
+#include "keepers.h"
 #include "terminal/escape.h"
 #include "terminal/say.h"
 
@@ -17,6 +18,7 @@
 #define LEADERS_VARIABLE "REDLATCH_LEADERS"
 enum { NAME_SIZE = 4 * RL_MAX_NAME + 1, LEADER_SIZE = 4 * RL_MAX_LABEL + 1 + NAME_SIZE };
 enum { HELD_DIGITS = 8, ID_DIGITS = 16, LOOKS = 3, LOOK_INTERVAL_MS = 50 };
+enum field { HOLDER_ID = 3, KEEPER_ID }; /* of an entry in REDLATCH_HELD */
 
 static const char *entries(const char *variable)
 {
@@ -35,12 +37,48 @@ static bool prepend(const char *variable, const char *entry)
     return added;
 }
 
-bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms)
+bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms, uint64_t holder, pid_t keeper)
 {
-    char entry[64];
+    char id[KEEPER_ID_SIZE], entry[80 + KEEPER_ID_SIZE];
 
-    snprintf(entry, sizeof entry, "%.*s:%lld:%lld", HELD_DIGITS, token, (long long)fence, (long long)ttl_ms);
+    keeper_identify(keeper, id);
+    snprintf(entry, sizeof entry, "%.*s:%lld:%lld:%016" PRIx64 ":%s", HELD_DIGITS, token, (long long)fence, (long long)ttl_ms,
+             holder, id);
     return prepend(HELD_VARIABLE, entry);
+}
+
+static const char *next_entry(const char *at)
+{
+    at += strcspn(at, " ");
+    return at + strspn(at, " ");
+}
+
+/* The text from a field of the entry on; "" if the entry has no such field. */
+static const char *field_of(const char *entry, enum field field)
+{
+    for (int i = 0; i < (int)field; i++) {
+        entry += strcspn(entry, ": ");
+        if (*entry++ != ':')
+            return "";
+    }
+    return entry;
+}
+
+/* The innermost entry for this token whose run has not ended, or NULL. */
+static const char *find_running(const char *token)
+{
+    for (const char *at = entries(HELD_VARIABLE); *at; at = next_entry(at))
+        if (strcspn(at, ": ") == HELD_DIGITS && strncmp(at, token, HELD_DIGITS) == 0 && !keeper_has_ended(field_of(at, KEEPER_ID)))
+            return at;
+    return NULL;
+}
+
+static bool holder_has_ended(const char *id)
+{
+    for (const char *at = entries(HELD_VARIABLE); *at; at = next_entry(at))
+        if (strncmp(field_of(at, HOLDER_ID), id, ID_DIGITS) == 0)
+            return !find_running(at);
+    return false;
 }
 
 bool enclosing_add_holder(uint64_t holder, const char *name)
@@ -106,7 +144,7 @@ void *enclosing_declare(rl_request *request)
     if (!locks)
         return NULL;
     for (char *entry = strtok_r(memcpy(locks + most, value, size), " ", &rest); entry; entry = strtok_r(NULL, " ", &rest)) {
-        if (strspn(entry, "0123456789abcdef") != ID_DIGITS || entry[ID_DIGITS] != ':')
+        if (strspn(entry, "0123456789abcdef") != ID_DIGITS || entry[ID_DIGITS] != ':' || holder_has_ended(entry))
             continue;
         char *name = entry + ID_DIGITS + 1;
         unescape(name);
@@ -136,15 +174,11 @@ static struct enclosing read_numbers(const char *text)
 
 bool enclosing_is(const struct holder *holder, struct enclosing *ret)
 {
-    for (const char *at = entries(HELD_VARIABLE); *at; at += strspn(at, " ")) {
-        if (strcspn(at, ": ") == HELD_DIGITS && strncmp(at, holder->token, HELD_DIGITS) == 0) {
-            if (ret)
-                *ret = read_numbers(at + HELD_DIGITS);
-            return true;
-        }
-        at += strcspn(at, " ");
-    }
-    return false;
+    const char *entry = find_running(holder->token);
+
+    if (entry && ret)
+        *ret = read_numbers(entry + HELD_DIGITS);
+    return entry != NULL;
 }
 
 bool enclosing_covers(const struct holder *holder, const rl_request *request)

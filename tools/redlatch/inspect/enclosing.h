@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* enclosing.h - tells a nested command which locks the enclosing ones hold.
  *
- * REDLATCH_HELD has an entry "<digits>:<fencing token>:<ttl in ms>" for each, separated by spaces. The digits are the first eight of
- * the token, so the rest stays hard to guess. Version 0.2 writes and searches for the digits alone.
+ * REDLATCH_HELD has an entry "<digits>:<fencing token>:<ttl in ms>:<holder id>:<keeper's id>" for each run, separated by spaces. The
+ * digits are the first eight of the token, so the rest stays hard to guess. Version 0.2 writes and searches for the digits alone, and
+ * those before 2.0 write three fields. The environment outlives a run, so a lock does not count once all its keepers have ended.
  *
  * REDLATCH_HOLDERS has an entry "<holder id>:<escaped name>" for each, which is what deadlock detection needs.
  *
@@ -12,12 +13,14 @@
 
 #include "holders.h"
 
+#include <sys/types.h>
+
 struct enclosing {
     int64_t fence, ttl_ms; /* 0 = not known */
 };
 
 /* Adds a lock to the environment. Returns false if out of memory. */
-bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms);
+bool enclosing_add(const char *token, int64_t fence, int64_t ttl_ms, uint64_t holder, pid_t keeper);
 
 /* The same for REDLATCH_HOLDERS. */
 bool enclosing_add_holder(uint64_t holder, const char *name);
@@ -41,7 +44,7 @@ void *enclosing_declare(rl_request *request);
 /* Was this process started under a `redlatch run`? */
 bool enclosing_exists(void);
 
-/* Is this holder an enclosing run? ret may be NULL. */
+/* Is this holder an enclosing run that has not ended? ret may be NULL. */
 bool enclosing_is(const struct holder *holder, struct enclosing *ret);
 
 /* Does the holder's lock satisfy the request? A permit is never re-entered, since its number must have one user. */

@@ -15,6 +15,7 @@ struct lease {
     int64_t fence;         /* of the lock; or the term */
     bool reentered;        /* `run --reenter` holds nothing: it works under `outer` */
     struct holder outer;
+    struct enclosing outer_run;
 };
 
 /* Waits for it. The first call makes the client, which later terms reuse until servers_close, and fits a default ttl to

@@ -2,6 +2,7 @@
 /* terminal.c - asks the kernel about a terminal each time, since its size and its foreground change. */
 #include "terminal.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -31,9 +32,10 @@ bool terminal_exists(void)
 {
     int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
-    if (fd >= 0)
-        close(fd);
-    return fd >= 0;
+    if (fd < 0) /* Any other failure says nothing of a hangup: the terminal may be in exclusive mode, or we out of descriptors. */
+        return errno != ENXIO && errno != EIO;
+    close(fd);
+    return true;
 }
 
 bool terminal_can_redraw(int fd)

@@ -11,7 +11,7 @@
 size_t terminal_columns(int fd);
 size_t terminal_lines(int fd); /* 24 if it does not tell */
 
-/* Does this process have a controlling terminal? After a hangup it has none. */
+/* May this process have a controlling terminal? After a hangup it has none. */
 bool terminal_exists(void);
 
 /* Is this a terminal that understands cursor movements? */
