@@ -130,12 +130,14 @@ def across_databases(cluster, redis):
 
 def with_a_transaction_timeout(cluster, redis):
     """The connection check is pending from 100 ms on. The example puts that off for 5 s, which must not delay the timeout."""
-    settings = ["SET client_connection_check_interval = 100", "SET transaction_timeout = 1000", "\\timing on"]
+    times = []
     with redis.held_by_another("job"):
-        ends = [cluster.psql(*settings, LOCK) for _ in range(3)]
-    expect(all("transaction timeout" in each.stderr for each in ends), f"the wait has ended with: {ends[0].stderr}")
-    took = min(float(re.search(r"Time: ([0-9.]+) ms", each.stdout)[1]) for each in ends)
-    expect(took < 4500, f"a timeout of 1 s took at least {took} ms")
+        for _ in range(3):
+            began = time.monotonic()
+            done = cluster.psql("SET client_connection_check_interval = 100", "SET transaction_timeout = 1000", LOCK)
+            times.append(time.monotonic() - began)
+            expect("transaction timeout" in done.stderr, f"the wait has ended with: {done.stderr}")
+    expect(min(times) < 4.5, f"a timeout of 1 s took at least {min(times):.1f} s")
     yield "transaction_timeout ends a wait while connections are checked"
 
 
