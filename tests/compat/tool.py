@@ -212,7 +212,7 @@ def bench_keeps_its_fields(old, new):
     """Only a run without a server has the fields of an error."""
     with vouched(old, Servers(1)) as servers:
         for status, urls in ((0, servers.urls), (69, f"unix://{servers.directory}/none")):
-            options = ["--json", "--duration", "1s", "--clients", "2", "--hold", "5ms", "--fence", "quorum", "--urls", urls]
+            options = ["--json", "--duration", "1s", "--names", "1", "--hold", "5ms", "--fence", "quorum", "--urls", urls]
             runs = [version.tool(servers, "bench", *options) for version in (old, new)]
             expect_equal([done.returncode for done in runs], [status, status], f"bench on {urls}: {runs[1].stderr}")
             before, after = (shape(json.loads(done.stdout, parse_int=float)) for done in runs)

@@ -106,7 +106,7 @@ static void only_a_check_records_a_loss(void **state)
 
     ts_flush(P1);
     ts_equal(rl_inspect(client, "job", 3, report), RL_OK);
-    check_said(report, 0, RL_NODE_ABSENT, "grace period");
+    check_said(report, 0, RL_NODE_GRACE, "grace period");
     ts_equal(said(report, 0).grace_elapsed_ms, 1);
     ts_equal(said(report, 1).grace_elapsed_ms, 0);
     ts_equal(rl_find_locks(client, 0, "*", &cursor, ignore_name, NULL, NULL), RL_OK);

@@ -246,7 +246,7 @@ static void use_the_tool(const char *urls)
     setenv("REDLATCH_URLS", urls, 1); /* NOLINT(concurrency-mt-unsafe): no other thread runs */
     ends_with(0, "trust", "--vouch", "-y");
     ends_with(0, "run", "--fence", "quorum", "job", "--", "true");
-    ends_with(0, "elect", "--value", "here", "cron", "--", "true");
+    ends_with(0, "elect", "--fence-node", "0", "--value", "here", "cron", "--", "true");
     ends_with(0, "lock", "-t", "60s", "job");
     output[strcspn(output, "\n")] = '\0';
     setenv("REDLATCH_TOKEN", output, 1); /* NOLINT(concurrency-mt-unsafe) */

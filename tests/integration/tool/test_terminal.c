@@ -236,7 +236,7 @@ static void a_grace_period_is_reported_until_its_end(void **state)
         const char *url = ts_server_url(own);
 
         open_terminal(TOOL, "status", "--urls", url, rows[i].max_ttl, "job");
-        ts_equal(close_terminal(), 1);
+        ts_equal(close_terminal(), rows[i].reported ? 75 : 1);
         ts_check((strstr(terminal.text, "job   free\n") == NULL) == rows[i].reported, "%s", terminal.text);
         ts_check((strstr(terminal.text, "lost data") != NULL) == rows[i].reported, "%s", terminal.text);
         output_of((const char *[]){TOOL, "status", "--urls", url, rows[i].max_ttl, "job", NULL});
@@ -294,12 +294,12 @@ static void an_empty_list_allows_for_forgotten_locks(void **state)
 
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
         open_terminal(TOOL, "status", "--urls", url, "--all", patterns[i]);
-        ts_equal(close_terminal(), 1);
+        ts_equal(close_terminal(), 75);
         ts_check(!strcmp(strrchr(terminal.text, '\n'), "\nNo lock was found, but the servers may have forgotten one."), "%s",
                  terminal.text);
     }
     output_of((const char *[]){"sh", "-c", "\"$0\" status --urls $1 --all 2>/dev/null", TOOL, url, NULL});
-    ts_check(output_end == 1 && !*output, "the piped form has changed: %s", output);
+    ts_check(output_end == 75 && !*output, "the piped form has changed: %s", output);
     ts_server_stop(own);
 }
 
@@ -329,7 +329,7 @@ static void a_grace_period_is_found_on_any_shard(void **state)
         ts_equal(run_tool("trust", "--urls", cluster->url, "--vouch", "--yes"), 0);
         ts_command(cluster->members[i].server, "FLUSHALL");
         open_terminal(TOOL, "status", "--urls", cluster->url, "--all");
-        ts_equal(close_terminal(), 1);
+        ts_equal(close_terminal(), 75);
         sees("Grace period on 1 of 3 servers: requests wait");
         snprintf(expected, sizeof expected, ":%d ", cluster->members[i].port);
         const char *row = strstr(terminal.text, expected);

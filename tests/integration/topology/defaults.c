@@ -25,7 +25,7 @@ static void a_check_starts_every_grace_period(bool cluster)
         }
         ts_deployment_reset(d);
         if (kind == HAS_READ) {
-            ts_equal(rl_inspect(client, "{b}x", 4, NULL), RL_OK);
+            ts_equal(rl_inspect(client, "{b}x", 4, NULL), RL_BUSY);
             ts_equal(ts_dbsize(first_primary(d)), 0);
         }
         ts_equal(rl_client_check(client, NULL), RL_OK);

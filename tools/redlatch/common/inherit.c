@@ -12,7 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* An OPTIONAL_INT64 is left out while it is 0, because a nested command of an older release refuses a key that it does not know. */
+/* An OPTIONAL_INT64 is left out while it is 0, because a nested command of an older release refuses a key that it does not know.
+ * So is the source of fencing tokens, whose 0 would replace that command's default. */
 enum kind { TEXT, PATH, INT64, OPTIONAL_INT64, UINT32 };
 
 #define OWN(field) #field, offsetof(struct inheritance, field)
@@ -91,7 +92,9 @@ static bool append_entry(char to[INHERIT_SIZE], const struct key *key, const voi
     else
         snprintf(number, sizeof number, "%lld",
                  (long long)(key->kind == UINT32 ? *(const uint32_t *)field : *(const int64_t *)field));
-    if (!value || (key->kind == OPTIONAL_INT64 && !*(const int64_t *)field))
+    bool is_optional = key->kind == OPTIONAL_INT64 || key->offset == offsetof(struct inheritance, options.fence);
+
+    if (!value || (is_optional && strcmp(value, "0") == 0))
         return true;
     bool fits = append(to, key->name, "") && append(to, "=", "");
     /* Links stay unresolved: a secret store replaces its files by changing one. */

@@ -94,10 +94,11 @@ static void search(struct watch *watch)
 /* A pattern without special characters is a name, and needs no search. */
 static void look_up(struct watch *watch)
 {
-    int rc = rl_inspect(watch->client, watch->pattern, strlen(watch->pattern), watch->report);
+    struct look look;
+    int rc = look_at(watch->client, watch->pattern, strlen(watch->pattern), watch->report, &look);
 
     watch->failure = rc < 0 ? rc : RL_OK;
-    if (rc == RL_BUSY)
+    if (rc == RL_BUSY && !look_found_nothing(&look))
         names_add(watch->pattern, strlen(watch->pattern), &watch->names);
     names_sort(&watch->names);
 }
@@ -107,7 +108,8 @@ static void inspect(struct watch *watch, struct name *name, struct table *table)
 {
     struct look look;
 
-    if (look_at(watch->client, name->text, name->length, watch->report, &look) == RL_OK) {
+    look_at(watch->client, name->text, name->length, watch->report, &look);
+    if (look_found_nothing(&look)) {
         name->rank = GONE;
         return;
     }

@@ -45,6 +45,12 @@ void json_number(const char *key, int64_t value)
     printf("%" PRId64, value);
 }
 
+void json_null(const char *key)
+{
+    begin(key);
+    fputs("null", stdout);
+}
+
 void json_decimal(const char *key, double value, int decimals)
 {
     begin(key);
