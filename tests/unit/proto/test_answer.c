@@ -91,7 +91,7 @@ static enum said said_to(enum rli_kind kind, size_t i)
     case RLI_TAKE:
         return meanings[i].set;
     case RLI_STORE:
-        return meanings[i].reply.type == RLI_BULK && meanings[i].reply.text_len ? RL_NODE_YES : meanings[i].script;
+        return meanings[i].reply.type == RLI_BULK && meanings[i].reply.text_len ? YES : meanings[i].script;
     case RLI_EXTEND:
     case RLI_RELEASE:
     case RLI_CONFIRM:
