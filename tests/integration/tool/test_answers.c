@@ -255,6 +255,22 @@ static void the_default_source_yields_to_a_designated_server(void **state)
     ts_servers_stop(&three);
 }
 
+/* The first server cannot read its record, the second has none, and the third shows its own last. */
+static void an_unread_record_is_not_an_absent_one(void **state)
+{
+    ts_servers three;
+
+    (void)state;
+    ts_servers_start(&three, 3, NULL);
+    expect(0, "", "run", "--urls", three.urls, "--fence-node", "2", "job", "true");
+    for (int i = 0; i < 2; i++)
+        (void)ts_command_int(three.at[i], "DEL rl:redlatch-designated:fence");
+    ts_equal(ts_command_int(three.at[0], "SADD rl:redlatch-designated:fence x"), 1);
+    ts_ok(three.at[2], "CLIENT PAUSE 1000");
+    expect(78, "--fence-node", "run", "--urls", three.urls, "--node-timeout=5s", "job", "true");
+    ts_servers_stop(&three);
+}
+
 static void a_check_needs_the_designated_server(void **state)
 {
     ts_servers two;
@@ -332,6 +348,7 @@ TOOL_MAIN(3, "answers", ts_test(a_new_server_shows_no_free_lock), ts_test(a_read
           ts_test(a_replica_has_no_grace_period), ts_test(wait_starts_the_period_and_outlasts_it),
           ts_test(wait_fails_if_it_may_not_start_the_period), ts_test(exit_busy_0_is_only_for_a_holder),
           ts_test(no_skip_without_the_designated_server), ts_test(an_earlier_periods_holder_is_no_winner),
-          ts_test(the_default_source_yields_to_a_designated_server), ts_test(a_check_needs_the_designated_server),
-          ts_test(status_shows_no_other_holders_token), ts_test(status_shows_the_token_of_the_quorum),
-          ts_test(status_shows_no_restored_counter), ts_test(bench_counts_only_overlaps_that_it_can_find))
+          ts_test(the_default_source_yields_to_a_designated_server), ts_test(an_unread_record_is_not_an_absent_one),
+          ts_test(a_check_needs_the_designated_server), ts_test(status_shows_no_other_holders_token),
+          ts_test(status_shows_the_token_of_the_quorum), ts_test(status_shows_no_restored_counter),
+          ts_test(bench_counts_only_overlaps_that_it_can_find))
