@@ -63,6 +63,17 @@ static void a_reentered_run_leaves_the_waiting(void **state)
                   "rival 75\n1\n");
 }
 
+/* The enclosing run would take that work for a daemon. */
+static void a_reentered_run_in_another_session_waits(void **state)
+{
+    (void)state;
+    script_prints("for run in \"setsid $TOOL run --reenter apart\" \"$TOOL run --reenter apart setsid\"; do rm -f go said ended\n"
+                  "  ($TOOL run apart sh -c \"$run sh -c './work &'; true\" 2>said; touch ended) &\n"
+                  "  await '[ -e ended ] || grep waiting said'; rival apart; touch go; wait\n"
+                  "done",
+                  "rival 75\nrival 75\n");
+}
+
 static void a_leader_stops_what_is_left(void **state)
 {
     (void)state;
@@ -105,5 +116,6 @@ static void nor_does_one_that_is_setting_its_hold(void **state)
 
 TOOL_MAIN(3, "leftovers", ts_test(background_work_keeps_the_lock), ts_test(work_that_becomes_a_daemon_is_left),
           ts_test(a_stop_ends_the_background_work), ts_test(leave_releases_at_once), ts_test(a_reentered_run_leaves_the_waiting),
-          ts_test(a_leader_stops_what_is_left), ts_test(a_daemon_that_has_reentered_keeps_the_lock),
-          ts_test(an_ended_run_encloses_nothing), ts_test(nor_does_one_that_is_setting_its_hold))
+          ts_test(a_reentered_run_in_another_session_waits), ts_test(a_leader_stops_what_is_left),
+          ts_test(a_daemon_that_has_reentered_keeps_the_lock), ts_test(an_ended_run_encloses_nothing),
+          ts_test(nor_does_one_that_is_setting_its_hold))

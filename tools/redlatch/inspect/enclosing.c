@@ -181,6 +181,13 @@ bool enclosing_is(const struct holder *holder, struct enclosing *ret)
     return entry != NULL;
 }
 
+bool enclosing_shares_session(const struct holder *holder)
+{
+    const char *run = find_running(holder->token);
+
+    return run && keeper_is_in_our_session(field_of(run, KEEPER_ID));
+}
+
 bool enclosing_covers(const struct holder *holder, const rl_request *request)
 {
     return !request->permits && (holder->mode == MODE_EXCLUSIVE || (holder->mode == MODE_SHARED && request->shared));

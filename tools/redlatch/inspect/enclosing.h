@@ -47,6 +47,9 @@ bool enclosing_exists(void);
 /* Is this holder an enclosing run that has not ended? ret may be NULL. */
 bool enclosing_is(const struct holder *holder, struct enclosing *ret);
 
+/* Is it an enclosing run in our session? It then waits for what we leave running there. */
+bool enclosing_shares_session(const struct holder *holder);
+
 /* Does the holder's lock satisfy the request? A permit is never re-entered, since its number must have one user. */
 bool enclosing_covers(const struct holder *holder, const rl_request *request);
 

@@ -66,14 +66,31 @@ void keeper_identify(pid_t pid, char ret[KEEPER_ID_SIZE])
         (void)snprintf(ret, KEEPER_ID_SIZE, "%s%d.%llu", scope, (int)pid, strtoull(began, NULL, 10));
 }
 
-bool keeper_has_ended(const char *id)
+/* Returns 0 for a keeper in another scope. */
+static pid_t pid_of(const char *id, char **ret_end)
 {
-    char scope[SCOPE_SIZE], line[STAT_SIZE], *end;
+    char scope[SCOPE_SIZE];
 
     if (!read_scope(scope) || strncmp(id, scope, strlen(scope)) != 0)
-        return false;
-    pid_t pid = (pid_t)strtol(id + strlen(scope), &end, 10);
-    if (pid <= 0 || *end != '.')
+        return 0;
+    pid_t pid = (pid_t)strtol(id + strlen(scope), ret_end, 10);
+    return pid > 0 && **ret_end == '.' ? pid : 0;
+}
+
+bool keeper_is_in_our_session(const char *id)
+{
+    char *end;
+    pid_t pid = pid_of(id, &end);
+
+    return pid && getsid(pid) == getsid(0);
+}
+
+bool keeper_has_ended(const char *id)
+{
+    char line[STAT_SIZE], *end;
+    pid_t pid = pid_of(id, &end);
+
+    if (!pid)
         return false;
     const char *began = read_stat(pid, line);
     if (!began) /* /proc may hide another user's process. */

@@ -18,6 +18,9 @@ void keeper_identify(pid_t pid, char ret[KEEPER_ID_SIZE]);
 /* Is it known that this keeper's run has ended? Nothing is known of another host or pid namespace. A space may end the id. */
 bool keeper_has_ended(const char *id);
 
+/* Is it known that this keeper is in the caller's session? */
+bool keeper_is_in_our_session(const char *id);
+
 /* The name of a keeper that has re-entered the lock with this token. */
 void keeper_reentered_name(const char *token, char ret[PROCESS_NAME_SIZE]);
 
