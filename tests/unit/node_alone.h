@@ -88,6 +88,7 @@ static bool build(const struct rli_request *request, struct rli_command *ret)
 
     if (round_of(request)->lock->state == RLI_LOCK_OVER)
         return false;
+    subject.place = ""; /* the id of a fenced write */
     rli_mutex_build(ret, round_of(request)->kind, &subject, 1000 * MS, request->whole_script);
     return true;
 }

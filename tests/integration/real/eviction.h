@@ -33,15 +33,20 @@ static inline void evict(ts_server *server, const char *key)
 }
 
 /* One attempt, which the first server's grace period must refuse. */
-static inline void check_paused_by_eviction(rl_client *client, const rl_request *request)
+static inline void check_paused(rl_client *client, const rl_request *request, int hint)
 {
     rl_report *report = new_report();
     rl_lock *lock;
 
     ts_equal(rl_acquire_with(client, request, report, &lock), RL_BUSY);
     ts_equal(said(report, 0).outcome, RL_NODE_GRACE);
-    ts_equal(said(report, 0).hint, RL_HINT_EVICTION);
+    ts_equal(said(report, 0).hint, hint);
     rl_report_free(report);
+}
+
+static inline void check_paused_by_eviction(rl_client *client, const rl_request *request)
+{
+    check_paused(client, request, RL_HINT_EVICTION);
 }
 
 #endif

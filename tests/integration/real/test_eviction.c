@@ -113,7 +113,7 @@ static void a_new_policy_is_noticed_on_an_open_connection(void **state)
             ts_ok(server, "CONFIG SET maxmemory-policy noeviction");
             cycle_for(other, "other", POLICY_LASTS_MS);
         }
-        check_paused_by_eviction(other, &job);
+        check_paused(other, &job, switches_back ? RL_HINT_GRACE_PERIOD : RL_HINT_EVICTION);
         rl_lock_free(lock);
         rl_client_free(holder);
         rl_client_free(other);
