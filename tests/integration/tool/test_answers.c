@@ -182,7 +182,7 @@ static void exit_busy_0_is_only_for_a_holder(void **state)
 static void no_skip_without_the_designated_server(void **state)
 {
     ts_servers two;
-    char urls[600];
+    char urls[sizeof two.urls + sizeof NOBODY];
 
     (void)state;
     ts_servers_start(&two, 2, NULL);
@@ -274,7 +274,7 @@ static void an_unread_record_is_not_an_absent_one(void **state)
 static void a_check_needs_the_designated_server(void **state)
 {
     ts_servers two;
-    char urls[600];
+    char urls[sizeof two.urls + sizeof NOBODY];
 
     (void)state;
     ts_servers_start(&two, 2, NULL);
