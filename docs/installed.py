@@ -18,7 +18,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 # The scripts that build and run the examples are left out, since they need the source tree.
 PATTERNS = """
-    README.md CHANGELOG.md SECURITY.md docs/*.md docs/*.svg bench/results.md lite/*.[ch]
+    README.md CHANGELOG.md SECURITY.md docs/*.md docs/*.svg docs/internals/*.md bench/results.md lite/*.[ch]
     examples/README.md examples/*/README.md examples/*/*.yaml
     examples/*.c examples/*.cpp examples/*/*.[ch] examples/*/*.[ch]pp examples/*/*.sql examples/*/*.lua
     examples/*/Makefile examples/*/CMakeLists.txt examples/outside/meson.build examples/nginx/config examples/nginx/*.conf

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* metrics.c - snapshots as the text that Prometheus reads.
  *
- * To add a family: a row in `families`, and its line in the table of docs/observability.md. Its numbers are a field of one of the
+ * To add a family: a row in `families`, and its line in the table of docs/operations.md. Its numbers are a field of one of the
  * structs that a snapshot has: one uint64_t, or an array with a label's value for each place that is shown. Rows without a name go on with the family
  * before them. */
 #include "env/text.h"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# The metrics of a real run, the table of docs/observability.md, and what share/ makes of them speak of the same things. promtool, where it is
+# The metrics of a real run, the table of docs/operations.md, and what share/ makes of them speak of the same things. promtool, where it is
 # installed, reads them all, and tries the alerts.
 # usage: metrics.sh TEXT      (as /metrics gives it)
 set -euo pipefail
@@ -16,13 +16,13 @@ complain() {
 }
 
 sed -n 's/^# TYPE \([a-z_]*\) .*/\1/p' "$text" | sort >"$work/told"
-sed -nE 's/^\| `(redlatch_[a-z_]+)` \|.*/\1/p' docs/observability.md | sort >"$work/documented"
+sed -nE 's/^\| `(redlatch_[a-z_]+)` \|.*/\1/p' docs/operations.md | sort >"$work/documented"
 grep -ohE 'redlatch_[a-z_]+' share/grafana.json share/alerts.yaml | sed -E 's/_(bucket|sum|count)$//' | sort -u >"$work/shown"
 [ -s "$work/told" ] || complain 'the text has no metric'
 # The run has plain URLs, so it must lack these. tool/test_deployments.c finds them behind Sentinel.
 printf 'redlatch_node_%s\n' polls_total polls_failed_total requests_resent_total primary_changes_total shards shards_in_grace |
     sort -o "$work/told" - "$work/told"
-diff "$work/told" "$work/documented" || complain 'the metrics of a run (<) and those of docs/observability.md (>) differ'
+diff "$work/told" "$work/documented" || complain 'the metrics of a run (<) and those of docs/operations.md (>) differ'
 ! comm -13 "$work/told" "$work/shown" | grep . || complain 'share/ uses these metrics, which do not exist'
 
 # A label's value that is misspelled would never alert.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Builds with the oldest meson, Python and CMake of docs/packaging.md, and against glibc 2.28. Nothing that it builds is run.
+# Builds with the oldest meson, Python and CMake of docs/embedding.md, and against glibc 2.28. Nothing that it builds is run.
 #
 # usage: tests/system/minimums.sh DIRECTORY
 #

@@ -11,7 +11,7 @@ complain() {
     failed=1
 }
 
-names=$(grep -ohE '\brl_[a-z0-9_]+|\bRL_[A-Z0-9_]+[A-Z0-9]' README.md docs/*.md docs/man/examples.md examples/README.md examples/*/README.md | sort -u)
+names=$(grep -ohE '\brl_[a-z0-9_]+|\bRL_[A-Z0-9_]+[A-Z0-9]' README.md docs/*.md docs/internals/*.md docs/man/examples.md examples/README.md examples/*/README.md | sort -u)
 for name in $names; do
     grep -qw "$name" include/redlatch*.h || complain "there is no $name"
 done
@@ -26,7 +26,7 @@ for example in examples/*.c examples/*.cpp examples/*/; do
 done
 
 links=0
-for document in *.md docs/*.md bench/*.md bench/peers/README.md examples/README.md examples/*/README.md tests/*.md tests/*/README.md; do
+for document in *.md docs/*.md docs/internals/*.md bench/*.md bench/peers/README.md examples/README.md examples/*/README.md tests/*.md tests/*/README.md; do
     while read -r link; do
         links=$((links + 1))
         case $link in http*) continue ;; esac

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Check that docs/protocol.md defines every rule that the sources cite, each once, and every Lua script.
+"""Check that docs/internals/protocol.md defines every rule that the sources cite, each once, and every Lua script.
 
 Product code may cite only rules; tests may also cite tests/scenarios.md. The check first runs on
 small trees with known faults, to show that it finds them.
@@ -39,7 +39,7 @@ def citations(root: Path, directory: str) -> list[tuple[str, str]]:
 
 def check(root: Path) -> tuple[list[str], int]:
     """The problems, and the number of citations."""
-    document = (root / "docs/protocol.md").read_text(encoding="utf-8")
+    document = (root / "docs/internals/protocol.md").read_text(encoding="utf-8")
     rules = Counter(DEFINITION.findall(document))
     everything = rules + Counter(DEFINITION.findall((root / SCENARIOS).read_text(encoding="utf-8")))
     problems = [f"{name} is defined {count} times" for name, count in everything.items() if count > 1]
@@ -60,7 +60,7 @@ def check(root: Path) -> tuple[list[str], int]:
 
 def self_test() -> None:
     sound = {
-        "docs/protocol.md": "\n| `take` |\n* **S1.1** Rule.\n",
+        "docs/internals/protocol.md": "\n| `take` |\n* **S1.1** Rule.\n",
         SCENARIOS: "* **A1** Case.\n",
         "lib/proto/script.h": "    RLI_SCRIPT_TAKE,\n",
         "lib/a.c": "/* S1.1, in C11 with -O2 */\n",
@@ -91,7 +91,7 @@ def main() -> None:
     self_test()
     problems, total = check(Path(__file__).resolve().parents[2])
     if problems:
-        sys.exit("\n".join([*problems, f"See docs/protocol.md and {SCENARIOS}."]))
+        sys.exit("\n".join([*problems, f"See docs/internals/protocol.md and {SCENARIOS}."]))
     print(f"{total} citations, all defined")
 
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_failover.c - rules T1 to T12 of docs/protocol.md, one at a time.
+/* test_failover.c - rules T1 to T12 of docs/internals/protocol.md, one at a time.
  *
  * Scripted Sentinels name P1 or P2, which are never told: so a replaced primary goes on answering, and
  * the new one has only what a test copies to it. The cluster cases share a real cluster. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_acl.c - the library's calls and the tool's commands under exactly the ACL line of docs/acl-and-tls.md.
+/* test_acl.c - the library's calls and the tool's commands under exactly the ACL line of docs/servers.md.
  *
  * A denial inside a script is often swallowed, so each case also reads the servers' ACL LOG. The event-loop calls send the same
  * commands as the blocking ones. */

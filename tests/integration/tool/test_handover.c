@@ -865,14 +865,14 @@ static void recipe_for_sentinel(void **state)
 {
     (void)state;
     sentinel(.replicas = 2, .password = "data", .sentinel_password = "watch");
-    upgrade_by_recipe(DOCS "/maintenance.md", "redlatch handover  ");
+    upgrade_by_recipe(DOCS "/failover.md", "redlatch handover  ");
 }
 
 static void recipe_for_a_cluster(void **state)
 {
     (void)state;
     cluster(.replicas = 1, .password = "data");
-    upgrade_by_recipe(DOCS "/maintenance.md", "redlatch handover --from 10.");
+    upgrade_by_recipe(DOCS "/failover.md", "redlatch handover --from 10.");
 }
 
 static void recipe_for_kubernetes(void **state)
