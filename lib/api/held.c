@@ -1,74 +1,34 @@
 /* SPDX-License-Identifier: MIT */
-/* held.c - a chained hash table of handles. The number of buckets is a power of two, and grows with the number of names. */
+/* held.c - see held.h. */
 #include "api/held.h"
 
-#include "engine/engine.h"
 #include "os/port.h"
-
-#include <assert.h>
-
-enum { NAMES_PER_BUCKET = 4 };
 
 /* One name of a lock on several. The entries of a lock are one allocation, which lock->held_names points to. */
 struct rli_held_name {
-    struct rli_held_name *next, **link;
+    struct rli_hash_entry entry;
     const rl_lock *lock;
     uint32_t hash;
 };
 
-static size_t size_of(const struct rli_held *held)
+static const rl_lock *lock_at(const struct rli_hash_entry *entry)
 {
-    return held->buckets ? held->size : RLI_HELD_FIRST_BUCKETS;
+    return (const void *)((const char *)entry - offsetof(rl_lock, held));
 }
 
-static struct rli_held_bucket *bucket_of(struct rli_held *held, uint32_t hash)
+static const struct rli_held_name *name_at(const struct rli_hash_entry *entry)
 {
-    return (held->buckets ? held->buckets : held->first) + (hash & (size_of(held) - 1));
+    return (const struct rli_held_name *)entry;
 }
 
-static void link_single(struct rli_held *held, rl_lock *lock)
+static uint32_t hash_of_lock(const struct rli_hash_entry *entry)
 {
-    rl_lock **head = &bucket_of(held, rli_heat_hash(rli_lock_key(lock), lock->key_len))->single;
-
-    lock->next_handle = *head;
-    lock->front.handle_link = head;
-    if (*head)
-        (*head)->front.handle_link = &lock->next_handle;
-    *head = lock;
+    return rli_hash_bytes(rli_lock_key(lock_at(entry)), lock_at(entry)->key_len);
 }
 
-static void link_name(struct rli_held *held, struct rli_held_name *name)
+static uint32_t hash_of_name(const struct rli_hash_entry *entry)
 {
-    struct rli_held_name **head = &bucket_of(held, name->hash)->several;
-
-    name->next = *head;
-    name->link = head;
-    if (*head)
-        (*head)->link = &name->next;
-    *head = name;
-}
-
-RLI_COLD static void grow(struct rli_held *held)
-{
-    size_t size = size_of(held);
-    struct rli_held_bucket *old = bucket_of(held, 0), *larger = rli_calloc(2 * size * sizeof *larger);
-
-    if (!larger)
-        return;
-    held->buckets = larger;
-    held->size = 2 * size;
-    for (size_t i = 0; i < size; i++) {
-        for (rl_lock *lock = old[i].single, *next; lock; lock = next) {
-            next = lock->next_handle;
-            link_single(held, lock);
-        }
-        for (struct rli_held_name *name = old[i].several, *next; name; name = next) {
-            next = name->next;
-            link_name(held, name);
-        }
-    }
-    if (old != held->first)
-        rli_free(old);
+    return name_at(entry)->hash;
 }
 
 RLI_COLD static void add_several(struct rli_held *held, rl_lock *lock)
@@ -79,47 +39,33 @@ RLI_COLD static void add_several(struct rli_held *held, rl_lock *lock)
     lock->held_names = rli_calloc(count * sizeof *lock->held_names);
     for (uint32_t i = 0; lock->held_names && i < count; i++) {
         struct rli_name key = rli_keys_next(&at);
-        lock->held_names[i] = (struct rli_held_name){.lock = lock, .hash = rli_heat_hash(key.text, key.length)};
-        link_name(held, &lock->held_names[i]);
-        held->names++;
+        lock->held_names[i] = (struct rli_held_name){.lock = lock, .hash = rli_hash_bytes(key.text, key.length)};
+        rli_hash_add(&held->several, &lock->held_names[i].entry, hash_of_name);
     }
 }
 
 RLI_COLD static void remove_several(struct rli_held *held, rl_lock *lock)
 {
-    for (uint32_t i = 0; lock->held_names && i < rli_keys_count(rli_lock_key(lock)); i++) {
-        const struct rli_held_name *name = &lock->held_names[i];
-        *name->link = name->next;
-        if (name->next)
-            name->next->link = name->link;
-        held->names--;
-    }
+    for (uint32_t i = 0; lock->held_names && i < rli_keys_count(rli_lock_key(lock)); i++)
+        rli_hash_remove(&held->several, &lock->held_names[i].entry);
     rli_free(lock->held_names);
     lock->held_names = NULL;
 }
 
 void rli_held_add(struct rli_held *held, rl_lock *lock)
 {
-    if (held->names >= NAMES_PER_BUCKET * size_of(held))
-        grow(held);
-    if (rli_lock_type(lock)->several_names) {
+    if (rli_lock_type(lock)->several_names)
         add_several(held, lock);
-        return;
-    }
-    link_single(held, lock);
-    held->names++;
+    else
+        rli_hash_add(&held->single, &lock->held, hash_of_lock);
 }
 
 void rli_held_remove(struct rli_held *held, rl_lock *lock)
 {
-    if (rli_lock_type(lock)->several_names) {
+    if (rli_lock_type(lock)->several_names)
         remove_several(held, lock);
-        return;
-    }
-    *lock->front.handle_link = lock->next_handle;
-    if (lock->next_handle)
-        lock->next_handle->front.handle_link = lock->front.handle_link;
-    held->names--;
+    else
+        rli_hash_remove(&held->single, &lock->held);
 }
 
 static bool holds(const rl_lock *lock, const char *key, size_t key_len, rli_instant now)
@@ -130,20 +76,20 @@ static bool holds(const rl_lock *lock, const char *key, size_t key_len, rli_inst
 const rl_lock *rli_held_contains(const struct rli_held *held, const char *key, size_t key_len, rli_instant now,
                                  size_t *ret_compared)
 {
-    const struct rli_held_bucket *buckets = held->buckets ? held->buckets : held->first;
-    const struct rli_held_bucket *bucket = &buckets[rli_heat_hash(key, key_len) & (size_of(held) - 1)];
+    uint32_t hash = rli_hash_bytes(key, key_len);
+    const struct rli_hash_entry *entry;
     const rl_lock *found = NULL;
 
     *ret_compared = 0;
-    for (const rl_lock *lock = bucket->single; lock && !found; lock = lock->next_handle, ++*ret_compared)
-        found = holds(lock, key, key_len, now) ? lock : NULL;
-    for (const struct rli_held_name *name = bucket->several; name && !found; name = name->next, ++*ret_compared)
-        found = holds(name->lock, key, key_len, now) ? name->lock : NULL;
+    for (entry = rli_hash_chain(&held->single, hash); entry && !found; entry = entry->next, ++*ret_compared)
+        found = holds(lock_at(entry), key, key_len, now) ? lock_at(entry) : NULL;
+    for (entry = rli_hash_chain(&held->several, hash); entry && !found; entry = entry->next, ++*ret_compared)
+        found = holds(name_at(entry)->lock, key, key_len, now) ? name_at(entry)->lock : NULL;
     return found;
 }
 
 void rli_held_free(struct rli_held *held)
 {
-    assert(held->names == 0);
-    rli_free(held->buckets);
+    rli_hash_free(&held->single);
+    rli_hash_free(&held->several);
 }

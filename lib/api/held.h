@@ -8,17 +8,8 @@
 
 #include "lock/lock.h"
 
-enum { RLI_HELD_FIRST_BUCKETS = 16 };
-
-struct rli_held_bucket {
-    rl_lock *single;
-    struct rli_held_name *several;
-};
-
-struct rli_held {                    /* all 0: empty */
-    struct rli_held_bucket *buckets; /* NULL: `first` is in use, so that a client with few handles allocates nothing */
-    size_t size, names;
-    struct rli_held_bucket first[RLI_HELD_FIRST_BUCKETS];
+struct rli_held { /* all 0: empty */
+    struct rli_hash_table single, several;
 };
 
 void rli_held_add(struct rli_held *held, rl_lock *lock);

@@ -11,12 +11,12 @@ static int alarm_of(rl_lock *lock)
 {
     int alarm;
 
-    if (lock->front.alarm)
-        return lock->front.alarm - 1;
+    if (lock->alarm)
+        return lock->alarm - 1;
     alarm = rli_alarm_new();
     if (alarm < 0)
         return RL_E_NO_MEMORY;
-    lock->front.alarm = alarm + 1;
+    lock->alarm = alarm + 1;
     /* One that was imported and not yet extended is not over either. */
     rli_alarm_set(alarm, lock->state == RLI_LOCK_UNPROVED ? RLI_NEVER : rli_lock_valid_until(lock));
     return alarm;

@@ -17,7 +17,7 @@
 
 struct nested_state {
     struct rli_feature feature;
-    struct rli_owners owners;
+    struct rli_hash_table owners;
     struct rli_detector detector;
 };
 
@@ -25,7 +25,7 @@ static void destroy(struct rli_feature *feature)
 {
     struct nested_state *state = (struct nested_state *)feature;
 
-    rli_owners_free(&state->owners);
+    rli_hash_free(&state->owners);
     rli_detector_free(&state->detector);
 }
 
@@ -202,8 +202,8 @@ static bool listen_to(struct rli_client *client, struct rli_hold *hold)
         rli_keep_start(&client->engine.keep, lock, rli_now());
     }
     if (client->env.on_loop) {
-        lock->front.tell.callback = (void (*)(void))tell_aliases;
-        lock->front.tell.user_data = hold;
+        lock->tell.callback = (void (*)(void))tell_aliases;
+        lock->tell.user_data = hold;
     } else if (rli_lock_limits(lock)->callback != tell_aliases) { /* The keeper reads these without the mutex. */
         rli_lock_limits(lock)->callback = tell_aliases;
         rli_lock_limits(lock)->user_data = hold;
@@ -216,7 +216,7 @@ static bool listen_to(struct rli_client *client, struct rli_hold *hold)
 
 static void acquisition_free(struct rli_acquisition *acquisition)
 {
-    struct rli_owners *owners = &state_of(acquisition->client)->owners;
+    struct rli_hash_table *owners = &state_of(acquisition->client)->owners;
 
     if (acquisition->alias)
         rli_lock_unref(acquisition->alias);

@@ -1,72 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* owners.c - one chained hash table of a client's owners and of the names that each holds, and the rules of re-entry. */
+/* owners.c - one hash table of a client's owners and of the names that each holds, and the rules of re-entry. */
 #include "deadlock/owners.h"
 
 #include "env/options.h"
 #include "os/port.h"
 
-#include <assert.h>
-
-/* ---- The table ------------------------------------------------------------------------------- */
-
-static size_t size_of(const struct rli_owners *owners)
+static const struct rli_owner_entry *entry_at(const struct rli_hash_entry *chain)
 {
-    return owners->buckets ? owners->size : RLI_OWNERS_FIRST_BUCKETS;
+    return (const struct rli_owner_entry *)chain;
 }
 
-static struct rli_owner_entry **bucket_of(struct rli_owners *owners, uint32_t hash)
+static uint32_t hash_of_entry(const struct rli_hash_entry *chain)
 {
-    return (owners->buckets ? owners->buckets : owners->first) + (hash & (size_of(owners) - 1));
-}
-
-static void link_entry(struct rli_owners *owners, struct rli_owner_entry *entry)
-{
-    struct rli_owner_entry **head = bucket_of(owners, entry->hash);
-
-    entry->next = *head;
-    *head = entry;
-}
-
-/* Without memory the table stays smaller. */
-static void grow(struct rli_owners *owners)
-{
-    size_t size = size_of(owners);
-    struct rli_owner_entry **old = bucket_of(owners, 0), **larger = rli_calloc(2 * size * sizeof(struct rli_owner_entry *));
-
-    if (!larger)
-        return;
-    owners->buckets = larger;
-    owners->size = 2 * size;
-    for (size_t i = 0; i < size; i++)
-        for (struct rli_owner_entry *entry = old[i], *next; entry; entry = next) {
-            next = entry->next;
-            link_entry(owners, entry);
-        }
-    if (old != owners->first)
-        rli_free(old);
-}
-
-static void add_entry(struct rli_owners *owners, struct rli_owner_entry *entry)
-{
-    if (owners->count++ >= 2 * size_of(owners))
-        grow(owners);
-    link_entry(owners, entry);
-}
-
-static void remove_entry(struct rli_owners *owners, const struct rli_owner_entry *entry)
-{
-    struct rli_owner_entry **link = bucket_of(owners, entry->hash);
-
-    while (*link != entry)
-        link = &(*link)->next;
-    *link = entry->next;
-    owners->count--;
-}
-
-void rli_owners_free(struct rli_owners *owners)
-{
-    assert(owners->count == 0);
-    rli_free(owners->buckets);
+    return entry_at(chain)->hash;
 }
 
 /* ---- Owners and their locks ------------------------------------------------------------------ */
@@ -82,7 +28,7 @@ static uint64_t thread_number(void)
     return number;
 }
 
-struct rli_owner *rli_owner_get(struct rli_owners *owners, uint64_t id)
+struct rli_owner *rli_owner_get(struct rli_hash_table *owners, uint64_t id)
 {
     bool is_thread = id == RL_OWNER_THREAD;
 
@@ -90,28 +36,28 @@ struct rli_owner *rli_owner_get(struct rli_owners *owners, uint64_t id)
         id = thread_number();
     uint32_t hash = (uint32_t)((id ^ id >> 32) * UINT64_C(0x9e3779b97f4a7c15) >> 32);
 
-    for (const struct rli_owner_entry *entry = *bucket_of(owners, hash); entry; entry = entry->next)
+    for (const struct rli_owner_entry *entry = entry_at(rli_hash_chain(owners, hash)); entry; entry = entry_at(entry->chain.next))
         if (entry->owner->id == id && entry->owner->is_thread == is_thread)
             return entry->owner;
     struct rli_owner *owner = rli_calloc(sizeof *owner);
     if (!owner)
         return NULL;
     *owner = (struct rli_owner){.entry = {.owner = owner, .hash = hash}, .id = id, .is_thread = is_thread};
-    add_entry(owners, &owner->entry);
+    rli_hash_add(owners, &owner->entry.chain, hash_of_entry);
     return owner;
 }
 
-void rli_owner_free_if_unused(struct rli_owners *owners, struct rli_owner *owner)
+void rli_owner_free_if_unused(struct rli_hash_table *owners, struct rli_owner *owner)
 {
     if (owner->holds || owner->acquisition)
         return;
-    remove_entry(owners, &owner->entry);
+    rli_hash_remove(owners, &owner->entry.chain);
     rli_free(owner);
 }
 
 static uint32_t hash_of(const struct rli_owner *owner, struct rli_name key)
 {
-    return owner->entry.hash ^ rli_heat_hash(key.text, key.length);
+    return owner->entry.hash ^ rli_hash_bytes(key.text, key.length);
 }
 
 struct rli_hold *rli_hold_new(struct rli_owner *owner, uint32_t count)
@@ -125,7 +71,7 @@ struct rli_hold *rli_hold_new(struct rli_owner *owner, uint32_t count)
     return hold;
 }
 
-void rli_hold_add(struct rli_owners *owners, struct rli_hold *hold, rl_lock *lock)
+void rli_hold_add(struct rli_hash_table *owners, struct rli_hold *hold, rl_lock *lock)
 {
     struct rli_owner *owner = hold->owner;
 
@@ -137,15 +83,15 @@ void rli_hold_add(struct rli_owners *owners, struct rli_hold *hold, rl_lock *loc
     owner->holds = hold;
     for (uint32_t i = 0; i < hold->count; i++) {
         hold->names[i] = (struct rli_owner_entry){.owner = owner, .hold = hold, .hash = hash_of(owner, rli_lock_key_at(lock, i))};
-        add_entry(owners, &hold->names[i]);
+        rli_hash_add(owners, &hold->names[i].chain, hash_of_entry);
     }
 }
 
-void rli_hold_free(struct rli_owners *owners, struct rli_hold *hold)
+void rli_hold_free(struct rli_hash_table *owners, struct rli_hold *hold)
 {
     if (hold->link) {
         for (uint32_t i = 0; i < hold->count; i++)
-            remove_entry(owners, &hold->names[i]);
+            rli_hash_remove(owners, &hold->names[i].chain);
         *hold->link = hold->next;
         if (hold->next)
             hold->next->link = hold->link;
@@ -157,7 +103,7 @@ void rli_hold_free(struct rli_owners *owners, struct rli_hold *hold)
 
 /* Returns the owner's lock on that name which the request would re-enter or wait for. Its own permits are in a request's way only if
  * they are all that the request could get; one that is lost keeps nobody out. */
-static struct rli_hold *find_hold(struct rli_owners *owners, struct rli_engine *engine, const struct rli_owner *owner,
+static struct rli_hold *find_hold(struct rli_hash_table *owners, struct rli_engine *engine, const struct rli_owner *owner,
                                   const rl_request *request, struct rli_name name)
 {
     const struct rli_env *env = engine->env;
@@ -169,7 +115,7 @@ static struct rli_hold *find_hold(struct rli_owners *owners, struct rli_engine *
     memcpy(key + env->prefix_len, name.text, name.length);
     uint32_t hash = hash_of(owner, (struct rli_name){key, key_len});
 
-    for (const struct rli_owner_entry *entry = *bucket_of(owners, hash); entry; entry = entry->next) {
+    for (const struct rli_owner_entry *entry = entry_at(rli_hash_chain(owners, hash)); entry; entry = entry_at(entry->chain.next)) {
         rl_lock *lock = entry->hold ? entry->hold->lock : NULL;
         if (!lock || entry->hash != hash || entry->owner != owner || !rli_lock_is_on(lock, key, key_len))
             continue;
@@ -197,7 +143,7 @@ static int fault_of_reentry(const rl_lock *lock, const rl_request *request)
     return request->renew && !lock->renewing ? RL_FAULT_REENTRY_RENEW : RL_FAULT_NONE;
 }
 
-struct rli_verdict rli_owner_judge(struct rli_owners *owners, struct rli_engine *engine, const struct rli_owner *owner,
+struct rli_verdict rli_owner_judge(struct rli_hash_table *owners, struct rli_engine *engine, const struct rli_owner *owner,
                                    const rl_request *request, const struct rli_name *names, uint32_t count)
 {
     struct rli_hold *first = NULL;

@@ -8,7 +8,7 @@
 #include "engine/engine.h"
 
 struct rli_owner_entry { /* of the hash table: an owner, or one name of a lock that it holds */
-    struct rli_owner_entry *next;
+    struct rli_hash_entry chain;
     struct rli_owner *owner;
     struct rli_hold *hold; /* NULL in the owner's own entry */
     uint32_t hash;
@@ -33,22 +33,14 @@ struct rli_owner {
     struct rli_acquisition *acquisition; /* the one under way, or NULL */
 };
 
-enum { RLI_OWNERS_FIRST_BUCKETS = 16 };
-
-struct rli_owners {                   /* all 0: empty */
-    struct rli_owner_entry **buckets; /* NULL: `first` is in use */
-    size_t size, count;
-    struct rli_owner_entry *first[RLI_OWNERS_FIRST_BUCKETS];
-};
-
 /* Finds or makes the owner with that rl_request.owner. Returns NULL if out of memory. */
-struct rli_owner *rli_owner_get(struct rli_owners *owners, uint64_t id);
-void rli_owner_free_if_unused(struct rli_owners *owners, struct rli_owner *owner);
+struct rli_owner *rli_owner_get(struct rli_hash_table *owners, uint64_t id);
+void rli_owner_free_if_unused(struct rli_hash_table *owners, struct rli_owner *owner);
 
 /* Makes room for a lock on that many names, so that adding it cannot fail. Returns NULL if out of memory. */
 struct rli_hold *rli_hold_new(struct rli_owner *owner, uint32_t count);
-void rli_hold_add(struct rli_owners *owners, struct rli_hold *hold, rl_lock *lock);
-void rli_hold_free(struct rli_owners *owners, struct rli_hold *hold); /* whether or not it was added */
+void rli_hold_add(struct rli_hash_table *owners, struct rli_hold *hold, rl_lock *lock);
+void rli_hold_free(struct rli_hash_table *owners, struct rli_hold *hold); /* whether or not it was added */
 
 struct rli_verdict {
     int status;            /* RL_OK, or the result of the request */
@@ -57,9 +49,7 @@ struct rli_verdict {
 };
 
 /* Judges a request for these names by the locks that its owner holds. */
-struct rli_verdict rli_owner_judge(struct rli_owners *owners, struct rli_engine *engine, const struct rli_owner *owner,
+struct rli_verdict rli_owner_judge(struct rli_hash_table *owners, struct rli_engine *engine, const struct rli_owner *owner,
                                    const rl_request *request, const struct rli_name *names, uint32_t count);
-
-void rli_owners_free(struct rli_owners *owners); /* No owner may be left. */
 
 #endif

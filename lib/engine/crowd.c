@@ -6,31 +6,33 @@
 
 #include <string.h>
 
-enum { FIRST_SIZE = 16 };
-
 struct rli_crowd {
-    struct rli_crowd *next; /* in its slot of the table */
+    struct rli_hash_entry entry;
     struct rli_crowd *next_called;
     struct rli_in_line *first, *last;
     bool called;
     bool scattered; /* it is not in the table any more: all are called, one by one */
-    uint32_t hash;
     size_t key_len;
     char key[];
 };
 
-static struct rli_crowd **slot_of(const struct rli_crowds *crowds, uint32_t hash)
+static uint32_t hash_of(const struct rli_hash_entry *entry)
 {
-    return &crowds->table[hash & (crowds->size - 1)];
+    const struct rli_crowd *crowd = (const struct rli_crowd *)entry;
+
+    return rli_hash_bytes(crowd->key, crowd->key_len);
 }
 
 static struct rli_crowd *find(const struct rli_crowds *crowds, const char *key, size_t key_len)
 {
-    struct rli_crowd *crowd = crowds->count ? *slot_of(crowds, rli_heat_hash(key, key_len)) : NULL;
-
-    while (crowd && (crowd->key_len != key_len || memcmp(crowd->key, key, key_len) != 0))
-        crowd = crowd->next;
-    return crowd;
+    if (!crowds->table.count)
+        return NULL;
+    for (struct rli_hash_entry *entry = rli_hash_chain(&crowds->table, rli_hash_bytes(key, key_len)); entry; entry = entry->next) {
+        struct rli_crowd *crowd = (struct rli_crowd *)entry;
+        if (crowd->key_len == key_len && memcmp(crowd->key, key, key_len) == 0)
+            return crowd;
+    }
+    return NULL;
 }
 
 struct rli_in_line *rli_crowd_first(const struct rli_crowds *crowds, const char *key, size_t key_len)
@@ -39,41 +41,15 @@ struct rli_in_line *rli_crowd_first(const struct rli_crowds *crowds, const char 
     return crowd ? crowd->first : NULL;
 }
 
-/* Without memory for a larger table the old one goes on. */
-static bool make_room(struct rli_crowds *crowds)
-{
-    struct rli_crowds larger = {.size = crowds->size ? 2 * crowds->size : FIRST_SIZE};
-
-    if (crowds->count < crowds->size)
-        return true;
-    larger.table = rli_calloc(larger.size * sizeof(struct rli_crowd *));
-    if (!larger.table)
-        return crowds->size;
-    for (size_t i = 0; i < crowds->size; i++)
-        for (struct rli_crowd *crowd = crowds->table[i], *next; crowd; crowd = next) {
-            struct rli_crowd **slot = slot_of(&larger, crowd->hash);
-            next = crowd->next;
-            crowd->next = *slot;
-            *slot = crowd;
-        }
-    rli_free(crowds->table);
-    crowds->table = larger.table;
-    crowds->size = larger.size;
-    return true;
-}
-
 static struct rli_crowd *found(struct rli_crowds *crowds, const char *key, size_t key_len)
 {
-    struct rli_crowd *crowd = make_room(crowds) ? rli_calloc(sizeof *crowd + key_len) : NULL;
+    struct rli_crowd *crowd = rli_calloc(sizeof *crowd + key_len);
 
     if (!crowd)
         return NULL;
-    crowd->hash = rli_heat_hash(key, key_len);
     crowd->key_len = key_len;
     memcpy(crowd->key, key, key_len);
-    crowd->next = *slot_of(crowds, crowd->hash);
-    *slot_of(crowds, crowd->hash) = crowd;
-    crowds->count++;
+    rli_hash_add(&crowds->table, &crowd->entry, hash_of);
     return crowd;
 }
 
@@ -106,17 +82,6 @@ static void step_out(struct rli_in_line *line)
     *line = (struct rli_in_line){0};
 }
 
-static void scatter(struct rli_crowds *crowds, struct rli_crowd *crowd)
-{
-    struct rli_crowd **link = slot_of(crowds, crowd->hash);
-
-    while (*link != crowd)
-        link = &(*link)->next;
-    *link = crowd->next;
-    crowds->count--;
-    crowd->scattered = true;
-}
-
 void rli_crowd_leave(struct rli_crowds *crowds, struct rli_in_line *line, bool all)
 {
     struct rli_crowd *crowd = line->crowd;
@@ -125,8 +90,10 @@ void rli_crowd_leave(struct rli_crowds *crowds, struct rli_in_line *line, bool a
     if (!crowd)
         return;
     step_out(line);
-    if (!crowd->scattered && (!crowd->first || (first && all)))
-        scatter(crowds, crowd);
+    if (!crowd->scattered && (!crowd->first || (first && all))) {
+        rli_hash_remove(&crowds->table, &crowd->entry);
+        crowd->scattered = true;
+    }
     if (crowd->called)
         return;
     if (!crowd->first) {
@@ -158,22 +125,12 @@ struct rli_in_line *rli_crowd_call(struct rli_crowds *crowds, bool *ret_alone)
 
 void rli_crowds_free(struct rli_crowds *crowds)
 {
-    rli_free(crowds->table);
-    *crowds = (struct rli_crowds){0};
+    rli_hash_free(&crowds->table);
 }
 
 /* ---- Recently contended locks -------------------------------------------------------------------------------------------------------- */
 
 static const rli_span lasts = 1000 * RLI_MS, pollers_remembered = 10000 * RLI_MS;
-
-uint32_t rli_heat_hash(const char *key, size_t key_len)
-{
-    uint32_t hash = 2166136261; /* FNV-1a */
-
-    for (size_t i = 0; i < key_len; i++)
-        hash = (hash ^ (unsigned char)key[i]) * 16777619;
-    return hash;
-}
 
 static struct rli_heat_slot *occupy(struct rli_heat *heat, uint32_t hash)
 {

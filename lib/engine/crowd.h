@@ -6,6 +6,7 @@
 #ifndef RLI_CROWD_H
 #define RLI_CROWD_H
 
+#include "env/hash_table.h"
 #include "os/instant.h"
 
 #include <stdbool.h>
@@ -17,9 +18,8 @@ struct rli_in_line { /* of an operation; all 0: it is in no line */
     rli_instant since;
 };
 
-struct rli_crowds {           /* of a client; all 0: there are none */
-    struct rli_crowd **table; /* by the hash of the lock's key */
-    size_t size, count;
+struct rli_crowds {              /* of a client; all 0: there are none */
+    struct rli_hash_table table; /* by the lock's key */
     struct rli_crowd *called;
     bool calling;
 };
@@ -43,7 +43,7 @@ void rli_crowds_free(struct rli_crowds *crowds); /* nobody waits any more */
 
 /* Which locks others wanted a moment ago: whoever wants one of these begins in its queue, and does not overtake those who wait.
  *
- * By a hash of their keys, one name a slot: what is forgotten, or taken for another, costs a command or two. */
+ * By rli_hash_bytes of their keys, one name a slot: what is forgotten, or taken for another, costs a command or two. */
 
 enum { RLI_HEAT_SLOTS = 256 };
 
@@ -61,8 +61,6 @@ struct rli_heat {
         uint32_t stale; /* nodes that have a stale key of it, until then */
     } slots[RLI_HEAT_SLOTS];
 };
-
-uint32_t rli_heat_hash(const char *key, size_t key_len);
 
 void rli_heat_note(struct rli_heat *heat, uint32_t hash, rli_instant now);
 /* We give it back: those who wait come first, however long we had it. Nothing if nobody else was known to want it. */

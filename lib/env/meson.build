@@ -3,6 +3,7 @@ redlatch_sources += files(
   'address_map.c',
   'counters.c',
   'env.c',
+  'hash_table.c',
   'host.c',
   'log.c',
   'options.c',

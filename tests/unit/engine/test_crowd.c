@@ -51,7 +51,7 @@ static void assert_nobody_called(void)
 static int end(void **state)
 {
     (void)state;
-    assert_true(!crowds.count && !crowds.called);
+    assert_true(!crowds.table.count && !crowds.called);
     rli_crowds_free(&crowds);
     return 0;
 }
@@ -112,7 +112,7 @@ static void each_lock_has_a_line(void **state)
     (void)state;
     for (int i = 0; i < MANY; i++)
         stand(i, i, i / 2);
-    assert_int_equal(crowds.count, MANY / 2);
+    assert_int_equal(crowds.table.count, MANY / 2);
     for (int i = 0; i < MANY; i += 2)
         assert_ptr_equal(first_for(i / 2), &waiters[i]);
     for (int i = 0; i < MANY; i += 2) {

@@ -6,10 +6,10 @@
 static void heat_lasts_for_a_second(void **state)
 {
     struct rli_heat heat = {0};
-    uint32_t hash = rli_heat_hash("rl:job", 6);
+    uint32_t hash = rli_hash_bytes("rl:job", 6);
 
     (void)state;
-    assert_int_equal(rli_heat_hash("a", 1), 0xe40c292c); /* FNV-1a */
+    assert_int_equal(rli_hash_bytes("a", 1), 0xe40c292c); /* FNV-1a */
     assert_false(rli_heat_is_on(&heat, hash, T0));
     rli_heat_note(&heat, hash, T0);
     assert_true(rli_heat_is_on(&heat, hash, T0 + 1000 * MS - 1));
