@@ -2,6 +2,8 @@
 /* channel.c - see channel.h. */
 #include "conn/channel.h"
 
+#include "core/digits.h"
+
 #include "redlatch.h"
 
 #include <stdio.h>
@@ -14,7 +16,6 @@ _Static_assert(RLI_MAX_CHANNEL == RL_MAX_PREFIX + sizeof after_prefix - 1 + 16, 
 
 bool rli_channel_name(const struct rli_env *env, char ret[RLI_MAX_CHANNEL + 1])
 {
-    static const char digits[] = "0123456789abcdef";
     unsigned char random[8];
     char *to = ret + env->prefix_len;
 
@@ -22,31 +23,13 @@ bool rli_channel_name(const struct rli_env *env, char ret[RLI_MAX_CHANNEL + 1])
         return false;
     memcpy(ret, env->prefix, env->prefix_len);
     memcpy(to, after_prefix, sizeof after_prefix - 1);
-    to += sizeof after_prefix - 1;
-    for (size_t i = 0; i < sizeof random; i++) {
-        *to++ = digits[random[i] >> 4];
-        *to++ = digits[random[i] & 15];
-    }
-    *to = '\0';
+    *rli_write_hex(to + sizeof after_prefix - 1, random, sizeof random) = '\0';
     return true;
 }
 
 void rli_channel_name_unheard(const struct rli_env *env, uint64_t id, char ret[RLI_MAX_CHANNEL + 1])
 {
     snprintf(ret, RLI_MAX_CHANNEL + 1, "%.*s%s%016llx", (int)env->prefix_len, env->prefix, after_prefix, (unsigned long long)id);
-}
-
-/* Ends behind the number; NULL: there is none. */
-static const char *read_number(const char *text, const char *end, uint64_t *ret)
-{
-    const char *at = text;
-
-    for (*ret = 0; at < end && *at >= '0' && *at <= '9'; at++) {
-        if (*ret > UINT64_MAX / 10 - 1)
-            return NULL;
-        *ret = *ret * 10 + (uint64_t)(*at - '0');
-    }
-    return at == text ? NULL : at;
 }
 
 /* "go 17": a word and a number; ends behind it. NULL: another word, or no number. */
@@ -59,15 +42,16 @@ static const char *read_place(const char *text, const char *end, const char *wor
     text += length + 1;
     if (*text == '0' && end - text > MODE_DIGITS) /* a non-exclusive waiter's number begins with its mode (ticket.h) */
         text += MODE_DIGITS;
-    return read_number(text, end, ret);
+    return rli_read_decimal(text, end, UINT64_MAX, ret);
 }
 
 struct rli_proof rli_proof_read(const char *text, size_t length)
 {
     uint64_t us;
-    const char *end = text + length, *line = memchr(text, '\n', length), *at = line ? read_number(line + 1, end, &us) : NULL;
+    const char *end = text + length, *line = memchr(text, '\n', length),
+               *at = line ? rli_read_decimal(line + 1, end, INT64_MAX / 1000, &us) : NULL;
 
-    if (!at || us > INT64_MAX / 1000 || at == end || *at != ' ')
+    if (!at || at == end || *at != ' ')
         return (struct rli_proof){0};
     return (struct rli_proof){.time = (rli_instant)us * 1000, .canary = at + 1, .canary_len = (size_t)(end - at - 1)};
 }
@@ -86,7 +70,7 @@ static bool read_permit(const char *text, const char *end, struct rli_message *r
 {
     uint64_t permit;
 
-    if (*text != ' ' || read_number(text + 1, end, &permit) != end || permit >= RL_MAX_PERMITS)
+    if (*text != ' ' || rli_read_decimal(text + 1, end, UINT64_MAX, &permit) != end || permit >= RL_MAX_PERMITS)
         return false;
     ret->permit = (uint16_t)permit;
     return true;

@@ -3,6 +3,8 @@
  * release without a message (S4.13). So every waiter checks the lock on a timer, and some also poll between two checks. */
 #include "core/holder_watch.h"
 
+#include "core/digits.h"
+
 /* One of several names is reserved for us. We keep it for a moment, and twice as long each time that was not enough (D11). */
 void rli_watch_keep_reserved(struct rli_lock_waiter *w, const struct rli_attempt *a, rli_instant now)
 {
@@ -52,14 +54,13 @@ void rli_watch_holder(struct rli_lock_waiter *w, const struct rli_attempt *a, co
  * and readers may be among the holders of a semaphore. */
 bool rli_watch_finds_room(const struct rli_answer *answer, uint32_t permits)
 {
-    uint32_t holders = 0;
-    size_t i = 1;
+    uint64_t holders = 0;
 
     if (!answer->rank || !answer->holder || !answer->holder_len || *answer->holder != '*')
         return false;
-    for (; i < answer->holder_len && answer->holder[i] != ' ' && holders <= RL_MAX_PERMITS; i++)
-        holders = holders * 10 + (unsigned char)answer->holder[i] % 16;
-    return !permits || holders < permits || (i + 1 < answer->holder_len && answer->holder[i + 1] == 'r');
+    const char *end = answer->holder + answer->holder_len, *at = rli_read_decimal(answer->holder + 1, end, UINT64_MAX, &holders);
+
+    return at && (!permits || holders < permits || (end - at > 1 && at[1] == 'r'));
 }
 
 /* The first waiter checks when the holder's lease has ended, and those behind it once it has had its chance. They do not wait for

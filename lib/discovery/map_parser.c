@@ -9,6 +9,7 @@
  * Replicas, metadata and unknown fields are skipped. After the first fault the rest of the reply is ignored. */
 #include "discovery/map_parser.h"
 
+#include "core/digits.h"
 #include "proto/reply.h"
 
 #include <stdlib.h>
@@ -63,18 +64,11 @@ static void read_host(struct rli_map_parser *parser, const struct rli_element *e
 /* An integer, or a text of at most 18 digits. Returns -1 for anything else. */
 static int64_t read_number(const struct rli_element *element)
 {
-    int64_t value = 0;
-
     if (element->type == RLI_ELEMENT_INTEGER)
         return element->number;
     if (element->type != RLI_ELEMENT_TEXT || element->number < 1 || element->number > 18)
         return -1;
-    for (int64_t i = 0; i < element->number; i++) {
-        if (element->text[i] < '0' || element->text[i] > '9')
-            return -1;
-        value = value * 10 + (element->text[i] - '0');
-    }
-    return value;
+    return rli_decimal(element->text, (size_t)element->number, INT64_MAX);
 }
 
 static void read_port(struct rli_map_parser *parser, const struct rli_element *element)

@@ -2,6 +2,7 @@
 /* result.c - keeps a node's answer for the report. A server's text is escaped and stripped of the password before it is stored. */
 #include "engine/result.h"
 
+#include "core/digits.h"
 #include "os/port.h"
 
 #include <stdio.h>
@@ -29,7 +30,7 @@ static char *copy_of(const char *text, size_t length)
  * it is found in, since what is left of them would tell it. */
 RLI_COLD char *rli_escape(const char *text, size_t length, const struct rli_url *url)
 {
-    static const char digits[] = "0123456789abcdef", hidden[] = "(message hidden: it contains the password)";
+    static const char hidden[] = "(message hidden: it contains the password)";
     char out[RLI_RESULT_TEXT], *to = out;
     const char *passwords[] = {url->password, url->sentinel_password};
     size_t lengths[2], shown_from = 0;
@@ -55,9 +56,7 @@ RLI_COLD char *rli_escape(const char *text, size_t length, const struct rli_url 
             *to++ = (char)c;
         } else {
             memcpy(to, "\\x", 2);
-            to[2] = digits[c >> 4];
-            to[3] = digits[c & 15];
-            to += 4;
+            to = rli_write_hex(to + 2, &c, 1);
         }
     }
     return copy_of(out, (size_t)(to - out));

@@ -2,6 +2,8 @@
 /* host.c - see host.h. */
 #include "env/host.h"
 
+#include "core/digits.h"
+
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -70,12 +72,10 @@ static bool is_strict_ipv4(const char *c, const char *end)
 {
     for (int left = 4; left > 0; left--) {
         size_t length = strspn(c, digits);
-        unsigned value = 0;
-        if (length == 0 || length > 3 || (length > 1 && *c == '0'))
+        if (rli_decimal(c, length, 255) < 0 || (length > 1 && *c == '0'))
             return false;
-        for (; length > 0; length--)
-            value = value * 10 + (unsigned)(*c++ - '0');
-        if (value > 255 || (left > 1 && *c++ != '.'))
+        c += length;
+        if (left > 1 && *c++ != '.')
             return false;
     }
     return c == end;

@@ -2,6 +2,8 @@
 /* log.c - see log.h. */
 #include "env/log.h"
 
+#include "core/digits.h"
+
 #include <string.h>
 
 struct rli_log {
@@ -76,7 +78,6 @@ int rli_log_fd(struct rli_env *env)
 
 void rli_print_name(char *to, size_t room, const char *name, size_t length)
 {
-    static const char digits[] = "0123456789abcdef";
     const char *end = to + room - 1;
 
     for (size_t i = 0; i < length; i++) {
@@ -88,8 +89,7 @@ void rli_print_name(char *to, size_t room, const char *name, size_t length)
             *to++ = name[i];
         } else {
             *to++ = '%';
-            *to++ = digits[byte >> 4];
-            *to++ = digits[byte & 15];
+            to = rli_write_hex(to, &byte, 1);
         }
     }
     *to = '\0';

@@ -2,6 +2,7 @@
 /* text.c - decodes and scans the text of config, URL and token files. Nothing here depends on the locale. */
 #include "env/text.h"
 
+#include "core/digits.h"
 #include "os/port.h"
 
 #include <errno.h>
@@ -269,11 +270,11 @@ static bool take_number(struct rli_slice *text, struct number *ret)
     size_t digits = 0;
 
     *ret = (struct number){0};
-    for (; text->from < text->to && is_digit(*text->from); text->from++, digits++) {
-        ret->whole = ret->whole * 10 + (*text->from - '0');
-        if (ret->whole > LONGEST_MS)
-            return false;
-    }
+    while (text->from + digits < text->to && is_digit(text->from[digits]))
+        digits++;
+    if (digits && (ret->whole = rli_decimal(text->from, digits, LONGEST_MS)) < 0)
+        return false;
+    text->from += digits;
     if (text->from < text->to && *text->from == '.') {
         text->from++;
         for (int64_t place = BILLION / 10; text->from < text->to && is_digit(*text->from); text->from++, digits++, place /= 10)
