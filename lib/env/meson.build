@@ -6,6 +6,7 @@ redlatch_sources += files(
   'hash_table.c',
   'host.c',
   'log.c',
+  'option_table.c',
   'options.c',
   'text.c',
   'url.c',
