@@ -4,6 +4,7 @@
 #include "api/last_error.h"
 #include "api/loss_cause.h"
 #include "api/nested.h"
+#include "lock/note.h"
 #include "os/port.h"
 
 /* The lock's alarm, made when it is first asked for; RL_E_NO_MEMORY. */

@@ -10,6 +10,7 @@
 #include "deadlock/detector.h"
 
 #include "env/text.h"
+#include "lock/note.h"
 #include "os/port.h"
 #include "os/thread_id.h"
 #include "proto/digest.h"

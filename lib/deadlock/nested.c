@@ -9,6 +9,7 @@
 #include "api/loss_cause.h"
 #include "deadlock/detector.h"
 #include "deadlock/owners.h"
+#include "env/log.h"
 #include "os/port.h"
 
 #include <stdio.h>

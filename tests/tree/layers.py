@@ -30,7 +30,7 @@ CORE = ["os", "core", "proto", "env", "conn", "topology", "lock", "engine", "io"
 INTERFACES = {
     "conn": {"node.h"},
     "topology": {"topology.h"},
-    "lock": {"lock.h", "type.h"},
+    "lock": {"lock.h", "note.h", "type.h"},
     "engine": {"engine.h"},
     "election": {"office.h"},
     "deadlock": set(),

@@ -29,7 +29,7 @@ static bool key_at(size_t index, struct rli_option *ret)
         return false;
     *ret = *row;
     if (index >= OWN_KEYS)
-        ret->offset += row->is_tls ? offsetof(struct inheritance, tls) : offsetof(struct inheritance, options);
+        ret->offset += (uint16_t)(row->is_tls ? offsetof(struct inheritance, tls) : offsetof(struct inheritance, options));
     return true;
 }
 
