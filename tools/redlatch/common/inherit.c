@@ -27,9 +27,10 @@ static bool key_at(size_t index, struct rli_option *ret)
 
     if (!row)
         return false;
+    size_t base = row->is_tls ? offsetof(struct inheritance, tls) : offsetof(struct inheritance, options);
+
     *ret = *row;
-    if (index >= OWN_KEYS)
-        ret->offset += (uint16_t)(row->is_tls ? offsetof(struct inheritance, tls) : offsetof(struct inheritance, options));
+    ret->offset = (uint16_t)(row->offset + (index < OWN_KEYS ? 0 : base));
     return true;
 }
 
