@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Check that docs/api.md names every public function, and every field under its struct's heading.
+"""Check that users get a description of every public function and field.
+
+A function needs a man page, and a field an entry with a text in its struct's man page. The fields of the
+settings must also be in docs/api.md, under their struct's heading.
 
 The check first runs on a small header with known gaps, to show that it finds them.
 
@@ -10,59 +13,101 @@ usage: api.py      (from anywhere)
 from __future__ import annotations
 
 import re
+import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
+ROOT = Path(__file__).resolve().parents[2]
 FUNCTION = re.compile(r"(?:RL_API|static inline|#define)\s[^;(#]*?\b(rl_\w+)\(")
 STRUCT = re.compile(r"typedef struct (rl_\w+) \{(.*?)\}", re.DOTALL)
 DECLARATOR = re.compile(r"(\w+)(?:\[\w+\])*\s*[,;]")
 FUNCTION_POINTER = re.compile(r"\(\*(\w+)\)\(.*?\)")
 EXPLAINED_ONCE = re.compile(r"size|reserved\d*")
+ENTRY_WITH_TEXT = re.compile(r"^\.TP\n\\fB(.*)\\fP\n(?!\\&$)", re.MULTILINE)
+SETTINGS = {"rl_request", "rl_options", "rl_tls", "rl_election_options"}
 
 
-def check(headers: str, page: str) -> tuple[list[str], int, int]:
-    """Returns the missing names, and the numbers of functions and fields."""
+def man_pages(headers: list[Path]) -> dict[str, str]:
+    """The generated page of each name, with links followed."""
+    with tempfile.TemporaryDirectory() as directory:
+        subprocess.run([ROOT / "docs/man/generate.py", "0", directory, *headers], check=True)
+        pages = {path.stem: path.read_text(encoding="utf-8") for path in Path(directory).glob("*.3")}
+    return {name: pages[Path(text.strip()).stem] if text.startswith(".so ") else text for name, text in pages.items()}
+
+
+def field_names(members: str) -> list[str]:
+    return [name for name in DECLARATOR.findall(FUNCTION_POINTER.sub(r"\1", members)) if not EXPLAINED_ONCE.fullmatch(name)]
+
+
+def described_fields(struct: str, page: str) -> list[str]:
+    """A page about several types has a subsection for each."""
+    _, *subsections = page.split(f"\n.SS {struct}\n")
+    part = subsections[-1].partition("\n.SS ")[0] if subsections else page
+    return [name for member in ENTRY_WITH_TEXT.findall(part) for name in field_names(f"{member};")]
+
+
+def check(headers: str, pages: dict[str, str], reference: str) -> tuple[list[str], int, int]:
+    """Returns the names that lack a description, and the numbers of functions and fields."""
     code = re.sub(r"/\*.*?\*/", "", headers, flags=re.DOTALL)
     functions = FUNCTION.findall(code)
-    missing = [name for name in functions if f"`{name}`" not in page]
+    missing = [name for name in functions if f"{name}(" not in pages.get(name, "")]
     count = 0
     for struct, body in STRUCT.findall(code):
-        section = page.partition(f"\n### `{struct}`\n")[2].partition("\n#")[0]
-        declared = DECLARATOR.findall(FUNCTION_POINTER.sub(r"\1", body))
-        fields = [name for name in declared if not EXPLAINED_ONCE.fullmatch(name)]
-        missing += [f"{struct}.{name}" for name in fields if f"`{name}`" not in section]
+        described = described_fields(struct, pages.get(struct, ""))
+        if struct in SETTINGS:
+            section = reference.partition(f"\n### `{struct}`\n")[2].partition("\n#")[0]
+            described = [name for name in described if f"`{name}`" in section]
+        fields = field_names(body)
+        missing += [f"{struct}.{name}" for name in fields if name not in described]
         count += len(fields)
     return missing, len(functions), count
 
 
 def self_test() -> None:
-    header = """
-        RL_API RL_CHECK const char *rl_a(int x); /* RL_API int rl_comment(void); */
-        static inline int rl_b(void) { return rl_a(1); }
-        #define rl_c(x) rl_a(x)
-        typedef struct rl_s { size_t size; int one, two[N]; void (*three)(int a, int b); int reserved2; } rl_s;
-    """
-    everything = ["rl_a", "rl_b", "rl_c", "rl_s.one", "rl_s.two", "rl_s.three"]
-    for page, expected in (
-        ("", everything),
-        ("`rl_a` `rl_b` `rl_c`\n### `rl_s`\n`one` `two` `three`", []),
-        ("`rl_a_b` `rl_b` `rl_c`\n### `rl_s`\n`one` `two`\n### `rl_t`\n`three`", ["rl_a", "rl_s.three"]),
+    header = """/* x.h - x */
+
+/* Does a. RL_API int rl_comment(void); */
+RL_API RL_CHECK const char *rl_a(int x);
+#define rl_b(x) rl_a(x)
+
+/* Two types on one page. */
+typedef struct rl_s {
+    size_t size;
+    int one, two[N]; /* both */
+    void (*three)(int a, int b);
+    int reserved2;
+} rl_s;
+typedef struct rl_tls {
+    int three; /* here it has a text */
+    int four; /* so has this */
+} rl_tls;
+"""
+    with tempfile.TemporaryDirectory() as directory:
+        path = Path(directory, "x.h")
+        path.write_text(header, encoding="utf-8")
+        generated = man_pages([path])
+    everything = ["rl_a", "rl_b", "rl_s.one", "rl_s.two", "rl_s.three", "rl_tls.three", "rl_tls.four"]
+    for pages, reference, expected in (
+        ({}, "\n### `rl_tls`\n`three` `four`", everything),
+        (generated, "\n### `rl_tls`\n`three` `four`", ["rl_s.three"]),
+        (generated, "\n### `rl_tls`\n`three`\n### `rl_t`\n`four`", ["rl_s.three", "rl_tls.four"]),
     ):
-        missing = check(header, page)[0]
+        missing = check(header, pages, reference)[0]
         if missing != expected:
-            sys.exit(f"self-test with {page!r}: expected {expected}, got {missing}")
+            sys.exit(f"self-test with {reference!r}: expected {expected}, got {missing}")
 
 
 def main() -> None:
     self_test()
-    root = Path(__file__).resolve().parents[2]
-    headers = "".join(path.read_text(encoding="utf-8") for path in sorted(root.glob("include/*.h")))
-    missing, functions, fields = check(headers, (root / "docs/api.md").read_text(encoding="utf-8"))
+    paths = sorted(ROOT.glob("include/*.h"))
+    headers = "".join(path.read_text(encoding="utf-8") for path in paths)
+    missing, functions, fields = check(headers, man_pages(paths), (ROOT / "docs/api.md").read_text(encoding="utf-8"))
     if missing:
-        sys.exit(f"docs/api.md lacks {', '.join(missing)}")
+        sys.exit(f"no description of {', '.join(missing)} in the headers or, for a setting, in docs/api.md")
     if not functions or not fields:
         sys.exit("no function or no field was found in include/")
-    print(f"{functions} functions and {fields} fields, all named")
+    print(f"{functions} functions and {fields} fields, all described")
 
 
 if __name__ == "__main__":
