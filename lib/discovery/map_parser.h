@@ -6,7 +6,7 @@
  *
  *     rli_map_parser_begin(&parser, ...);                  when the command is sent
  *     rli_codec_next_map(codec, &parser.base, &reply);          instead of rli_codec_next, while that reply is the next one owed
- *     rli_map_parser_end(&parser, &reply);                 with the reply, also if rli_codec_take returned it
+ *     rli_map_parser_end(&parser, &reply);                 with the reply
  *
  * A reply that is valid RESP but no valid map leaves the connection usable. */
 #ifndef RLI_MAP_PARSER_H

@@ -20,10 +20,6 @@ struct rli_codec;
 struct rli_codec *rli_codec_new(void);
 void rli_codec_free(struct rli_codec *codec);
 
-/* What a server says to a lock that nobody else wants needs no reader: "+OK", numbers, a text or two. Takes such a reply off the bytes, if they
- * begin with a whole one; it is valid until the next call on the codec. False: they are to be fed. */
-bool rli_codec_take(struct rli_codec *codec, const char **bytes, size_t *size, struct rli_reply *ret);
-
 bool rli_codec_feed(struct rli_codec *codec, const char *bytes, size_t size); /* false: out of memory or a violation */
 
 /* From the next byte on, RESP3 may come. What is used of it: maps, sets and pushes (at most arrays for what follows), null, and texts with

@@ -8,10 +8,12 @@
 
 static const uint64_t most_length = UINT32_MAX; /* the reader's limits are far lower */
 
-/* Lines that pass as they are. */
-static bool passes(char type)
+/* Does the line that begins here pass as it is? That of an array does if it is seen not to be a null. */
+static bool passes(const char *from, const char *end)
 {
-    return type == '+' || type == '-' || type == ':' || type == '$';
+    if (*from == '*')
+        return end - from > 1 && from[1] >= '1' && from[1] <= '9';
+    return *from == '$' || *from == ':' || *from == '+' || *from == '-';
 }
 
 /* A byte of a line that tells a length. False: it does not belong there. */
@@ -32,9 +34,10 @@ static bool read_length(struct rli_resp3 *at, char byte)
     return at->ended;
 }
 
-static void begin_line(struct rli_resp3 *at, char type)
+static void begin_line(struct rli_resp3 *at, char type, bool passing)
 {
     at->type = type;
+    at->passing = passing;
     at->none = at->digits = type == '_'; /* a null without a length */
     at->ended = false;
     at->length = 0;
@@ -46,31 +49,56 @@ static void expect_string(struct rli_resp3 *at)
     at->string = at->none ? 0 : at->length + 2;
 }
 
+/* Each of these three passes as much of its part as has come, and returns where that ends. */
+static const char *pass_length(struct rli_resp3 *at, const char *from, const char *end)
+{
+    for (; from < end; from++) {
+        if (!read_length(at, *from)) {
+            at->broken = true;
+            break;
+        }
+        if (*from == '\n') {
+            if (at->type == '$')
+                expect_string(at);
+            at->type = 0;
+            return from + 1;
+        }
+    }
+    return from;
+}
+
+static const char *pass_text(struct rli_resp3 *at, const char *from, const char *end)
+{
+    const char *stop = memchr(from, '\n', (size_t)(end - from));
+
+    if (!stop)
+        return end;
+    at->type = 0;
+    return stop + 1;
+}
+
+static const char *pass_string(struct rli_resp3 *at, const char *from, const char *end)
+{
+    size_t run = (size_t)(end - from) < at->string ? (size_t)(end - from) : (size_t)at->string;
+
+    at->string -= run;
+    return from + run;
+}
+
 /* Goes on with what passes as it is; ends where something else begins. */
 static const char *pass(struct rli_resp3 *at, const char *from, const char *end)
 {
     while (from < end && !at->broken) {
-        if (at->string > 0) {
-            size_t run = (size_t)(end - from) < at->string ? (size_t)(end - from) : (size_t)at->string;
-            at->string -= run;
-            from += run;
-        } else if (at->type == '$') {
-            at->broken = !read_length(at, *from);
-            if (*from == '\n') {
-                at->type = 0;
-                expect_string(at);
-            }
-            from += !at->broken;
-        } else if (at->type) {
-            const char *stop = memchr(from, '\n', (size_t)(end - from));
-            if (stop)
-                at->type = 0;
-            from = stop ? stop + 1 : end;
-        } else if (passes(*from)) {
-            begin_line(at, *from++);
-        } else {
-            break;
+        if (!at->type && !at->string) {
+            if (!passes(from, end))
+                break;
+            begin_line(at, *from++, true);
         }
+        if (at->type == '$' || at->type == '*')
+            from = pass_length(at, from, end);
+        else if (at->type)
+            from = pass_text(at, from, end);
+        from = pass_string(at, from, end);
     }
     return from;
 }
@@ -107,7 +135,7 @@ size_t rli_resp3_next(struct rli_resp3 *at, const char **in, const char *end, co
         at->skip--;
     }
     *ret = from;
-    if (!at->type || passes(at->type))
+    if (!at->type || at->passing)
         from = pass(at, from, end);
     *in = from;
     if (from > *ret)
@@ -115,7 +143,7 @@ size_t rli_resp3_next(struct rli_resp3 *at, const char **in, const char *end, co
     for (; from < end && !at->broken; from++) {
         if (!at->type) {
             at->broken = !memchr("*>~%=_", *from, 6);
-            begin_line(at, *from);
+            begin_line(at, *from, false);
         } else if (!read_length(at, *from)) {
             at->broken = true;
         } else if (*from == '\n') {

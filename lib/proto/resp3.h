@@ -12,6 +12,7 @@
 
 struct rli_resp3 {     /* where the stream is; zeroed at its start */
     char type;         /* the line that has begun is of this type; 0 = none has */
+    bool passing;      /* ... it passes as it is; */
     bool none, digits; /* ... its length is negative; has digits; */
     bool ended;        /* ... has come, but for its line feed */
     uint64_t length;   /* ... as far as its digits have come */

@@ -553,82 +553,21 @@ static void random_streams_do_no_harm(void **state)
     rli_codec_free(NULL);
 }
 
-/* Whatever is taken without the reader is what the reader makes of the same bytes. False: nothing was taken. */
-static bool is_taken_as_read(const char *bytes, size_t size)
+static void a_reply_keeps_nothing_of_the_one_before(void **state)
 {
-    struct rli_codec *direct = new_codec(), *reader = new_codec();
-    char *copy = memcpy(malloc(size + !size), bytes, size);
-    const char *rest = copy;
-    struct rli_reply a, b;
-    size_t left = size;
-    bool taken = rli_codec_take(direct, &rest, &left, &a);
-
-    assert_ptr_equal(rest, copy + size - left);
-    assert_int_equal(left < size, taken);
-    if (taken) {
-        assert_true(feed(reader, bytes, size - left));
-        assert_int_equal(rli_codec_next(reader, &b), RLI_NEXT_REPLY);
-        expect_none(reader, false);
-        assert_true(a.type == b.type && a.integer == b.integer && a.text_len == b.text_len);
-        assert_true(a.elements == b.elements && a.ints == b.ints && a.numbers == b.numbers);
-        assert_true(!b.text || memcmp(a.text, b.text, a.text_len + 1) == 0);
-        assert_true(!a.numbers || memcmp(a.values, b.values, a.numbers * sizeof *a.values) == 0);
-    }
-    free(copy);
-    rli_codec_free(direct);
-    rli_codec_free(reader);
-    return taken;
-}
-
-/* Whole, cut, and with every byte in every place. */
-static void usual_replies_need_no_reader(void **state)
-{
-    static const char *const usual[] = {"+OK\r\n",
-                                        ":0\r\n",
-                                        ":17\r\n",
-                                        "$0\r\n\r\n",
-                                        "$4\r\n:1\r\n\r\n",
-                                        "*2\r\n$10\r\n1700000000\r\n$2\r\n42\r\n",
-                                        "*0\r\n",
-                                        "*2\r\n:1\r\n:0\r\n",
-                                        "*3\r\n:1\r\n:20\r\n:2\r\n"};
-    char bytes[64];
-    (void)state;
-    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++) {
-        size_t size = strlen(usual[i]);
-        assert_true(is_taken_as_read(usual[i], size));
-        for (size_t at = 0; at < size; at++) {
-            assert_false(is_taken_as_read(usual[i], at));
-            snprintf(bytes, sizeof bytes, "%s:1\r\n", usual[i]);
-            for (int byte = 0; byte < 256; byte++) {
-                bytes[at] = (char)byte;
-                is_taken_as_read(bytes, size + 4);
-            }
-        }
-    }
-}
-
-static void too_many_numbers_are_left_to_the_reader(void **state)
-{
-    char bytes[8 * RLI_MAX_INTS];
-    (void)state;
-    for (int count = RLI_MAX_INTS; count <= RLI_MAX_INTS + 1; count++) {
-        int size = sprintf(bytes, "*%d\r\n", count);
-        for (int i = 0; i < count; i++)
-            size += sprintf(bytes + size, ":%d\r\n", i);
-        assert_int_equal(is_taken_as_read(bytes, (size_t)size), count == RLI_MAX_INTS);
-    }
-}
-
-static void nothing_is_taken_from_inside_a_reply(void **state)
-{
+    static const char before[] = ":7\r\n*2\r\n:1\r\n$6\r\nholder\r\n";
+    static const char *const bare[] = {":0\r\n", "$-1\r\n", "+\r\n", "*0\r\n"};
     struct rli_codec *codec = new_codec();
-    const char *bytes = "+OK\r\n";
     struct rli_reply reply;
     (void)state;
-    assert_true(feed(codec, "*1\r\n", 4));
-    expect_none(codec, true);
-    assert_false(rli_codec_take(codec, &bytes, &(size_t){5}, &reply));
+    for (size_t i = 0; i < sizeof bare / sizeof *bare; i++) {
+        assert_true(feed(codec, before, strlen(before)));
+        assert_true(feed(codec, bare[i], strlen(bare[i])));
+        for (int replies = 0; replies < 3; replies++)
+            assert_int_equal(rli_codec_next(codec, &reply), RLI_NEXT_REPLY);
+        assert_string_equal(reply.text, "");
+        assert_false(reply.text_len || reply.integer || reply.elements || reply.ints || reply.numbers);
+    }
     rli_codec_free(codec);
 }
 
@@ -788,12 +727,7 @@ int main(void)
         cmocka_unit_test(garbage_is_refused),
         cmocka_unit_test(random_streams_do_no_harm),
         cmocka_unit_test(commands_hold_any_bytes),
-        cmocka_unit_test(usual_replies_need_no_reader),
-        cmocka_unit_test(too_many_numbers_are_left_to_the_reader),
-        cmocka_unit_test(nothing_is_taken_from_inside_a_reply),
-        IN_RESP3(usual_replies_need_no_reader),
-        IN_RESP3(too_many_numbers_are_left_to_the_reader),
-        IN_RESP3(nothing_is_taken_from_inside_a_reply),
+        cmocka_unit_test(a_reply_keeps_nothing_of_the_one_before),
         IN_RESP3(replies_whole),
         IN_RESP3(replies_byte_by_byte),
         IN_RESP3(arrays_of_many_integers),

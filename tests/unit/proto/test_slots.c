@@ -82,10 +82,6 @@ static int parse_in_steps(enum rli_map_command command, const char *bytes, size_
     for (size_t at = 0; at < size && result == INCOMPLETE; at += step) {
         const char *piece = bytes + at;
         size_t length = size - at < step ? size - at : step;
-        if (rli_codec_take(codec, &piece, &length, &reply)) {
-            result = (int)rli_map_parser_end(&parser, &reply);
-            break;
-        }
         assert_true(rli_codec_feed(codec, piece, length));
         for (enum rli_next next;
              result == INCOMPLETE && (next = rli_codec_next_map(codec, &parser.base, &reply)) != RLI_NEXT_NONE;) {
