@@ -28,8 +28,8 @@ size_t rli_side_key_len(enum rli_side side, const char *key, size_t key_len);
 size_t rli_side_key_write(char *to, enum rli_side side, const char *key, size_t key_len, size_t prefix_len); /* returns it, too */
 
 /* Version 0.1 named the fence counter and the store record of a key with a brace differently: `K:what` if K has a `}`, else
- * `{K}:what`. Scripts read such a legacy key and keep it current where it exists, but never create it. It is not a reserved name, so
- * they leave it alone if it holds anything else. Any key can be written; `to` may be NULL, and the length is returned. */
+ * `{K}:what`. Scripts read such a legacy key, but never store a value there. It is not a reserved name, so
+ * they ignore it if it holds anything else. Any key can be written; `to` may be NULL, and the length is returned. */
 bool rli_has_legacy_side_key(const char *key, size_t key_len);
 size_t rli_legacy_side_key_write(char *to, enum rli_side side, const char *key, size_t key_len);
 bool rli_may_be_legacy_counter(const char *key, size_t key_len); /* by its name alone */

@@ -22,7 +22,7 @@ local function grant_again(i, previous)
   local err, last, clock = read_counter(keys[count + i], nil, lifetime)
   if err then return err end
   local fence = math.max((last or 0) + 1, clock)
-  write_counter(keys[count + i], nil, nil, fence, lifetime, clock)
+  write_counter(keys[count + i], fence, lifetime, clock)
   redis.call('SET', keys[i], args[3 * i - 2], 'PX', args[3 * i - 1])
   return fence
 end

@@ -89,8 +89,8 @@ static int servers_at(const char *key, int servers, int64_t token)
 
 typedef rl_lock *take_fn(rl_client *client, const char *name);
 
-/* Twice, because a client of 0.1 may raise the legacy counter after this version has made its own. */
-static void check_tokens_rise(take_fn *take_it, int servers, uint32_t fence, int least_current)
+/* The second time, the legacy counter is the higher of two. */
+static void check_tokens_rise(take_fn *take_it, int servers, uint32_t fence)
 {
     for (const struct key_kind *kind = kinds; kind < kinds + KINDS; kind++) {
         rl_client *client = client_of(servers == 1 ? ts_server_url(P1) : p.urls, kind->prefix, fence, RL_QUEUE_DEFAULT);
@@ -103,7 +103,12 @@ static void check_tokens_rise(take_fn *take_it, int servers, uint32_t fence, int
             rl_lock *lock = take_it(client, kind->name);
 
             ts_check(rl_lock_fence(lock) > counter, "the token fell behind %s", key);
-            ts_check(servers_at(key, servers, rl_lock_fence(lock)) >= least_current, "%s was left behind", key);
+            int64_t token = rl_lock_fence(lock);
+            ts_equal(rl_release(lock), RL_OK);
+
+            lock = take_alone(client, kind->name);
+            ts_check(rl_lock_fence(lock) > token, "the token fell back to %s", key);
+            ts_check(servers_at(key, servers, counter) == servers, "%s was written", key);
             ts_equal(rl_release(lock), RL_OK);
         }
         rl_client_free(client);
@@ -113,65 +118,18 @@ static void check_tokens_rise(take_fn *take_it, int servers, uint32_t fence, int
 static void tokens_rise_from_a_legacy_counter(void **state)
 {
     (void)state;
-    check_tokens_rise(take_alone, 1, RL_FENCE_QUORUM, 1);
-    check_tokens_rise(take_after_waiting, 1, RL_FENCE_QUORUM, 1);
-    check_tokens_rise(take_alone, 3, RL_FENCE_QUORUM, 2);
-    check_tokens_rise(take_alone, 3, RL_FENCE_NODE, 1);
+    check_tokens_rise(take_alone, 1, RL_FENCE_QUORUM);
+    check_tokens_rise(take_after_waiting, 1, RL_FENCE_QUORUM);
+    check_tokens_rise(take_alone, 3, RL_FENCE_QUORUM);
+    check_tokens_rise(take_alone, 3, RL_FENCE_NODE);
 }
 
 static void tokens_of_multi_locks_rise_from_a_legacy_counter(void **state)
 {
     (void)state;
-    check_tokens_rise(take_with_others, 1, RL_FENCE_QUORUM, 1);
-    check_tokens_rise(take_with_others, 3, RL_FENCE_QUORUM, 2);
-    check_tokens_rise(take_with_others, 3, RL_FENCE_NODE, 1);
-}
-
-/* The key is deleted each time: a grant that reached the third server late would leave nothing to top up. */
-static bool extension_reaches_all(void *lock)
-{
-    ts_del(P3, "rl:account{7}");
-    return rl_extend(lock, LONG, NULL) == RL_OK && servers_at(legacy_key(kinds, "fence"), 3, rl_lock_fence(lock)) == 3;
-}
-
-static bool third_at(void *token)
-{
-    return ts_command_int(P3, "GET %s", legacy_key(kinds, "fence")) == *(int64_t *)token;
-}
-
-/* The confirmation, the top-up of an extension and the release each raise a counter that lags. */
-static void check_lagging_counter_is_raised(take_fn *take_it, uint32_t queue)
-{
-    rl_client *client = client_of(p.urls, "rl:", RL_FENCE_QUORUM, queue);
-    const char *key = legacy_key(kinds, "fence");
-    rl_lock *lock;
-    int64_t token;
-
-    for (int i = 0; i < 3; i++)
-        make_fresh(p.at[i]);
-    plant_counter(key, 3, 1);
-    plant_counter(key, 1, 2);
-    hold(P3, "rl:account{7}", LONG);
-    lock = take_it(client, kinds->name);
-    token = rl_lock_fence(lock);
-    ts_equal(servers_at(key, 2, token), 2);
-
-    ts_check(ts_eventually(SOON, extension_reaches_all, lock), "the top-up left the legacy counter behind");
-
-    plant_counter(key, 3, 1);
-    ts_del(P3, "rl:account{7}");
-    ts_equal(rl_release(lock), RL_OK);
-    rl_client_free(client); /* It reads the slowest server's answer only in a later call. */
-    ts_check(ts_eventually(SOON, third_at, &token), "the release left the legacy counter behind");
-}
-
-static void a_lagging_legacy_counter_is_raised(void **state)
-{
-    (void)state;
-    for (uint32_t queue = RL_QUEUE_OFF; queue <= RL_QUEUE_ON; queue++) {
-        check_lagging_counter_is_raised(take_alone, queue);
-        check_lagging_counter_is_raised(take_with_others, queue);
-    }
+    check_tokens_rise(take_with_others, 1, RL_FENCE_QUORUM);
+    check_tokens_rise(take_with_others, 3, RL_FENCE_QUORUM);
+    check_tokens_rise(take_with_others, 3, RL_FENCE_NODE);
 }
 
 static void inspection_shows_a_legacy_counter(void **state)
@@ -209,7 +167,7 @@ static void a_legacy_counter_is_not_listed_as_a_lock(void **state)
     rl_client_free(client);
 }
 
-static void a_legacy_record_refuses_older_tokens_and_is_kept_current(void **state)
+static void a_legacy_record_refuses_older_tokens(void **state)
 {
     rl_client *client = client_of(ts_server_url(P1), "rl:", RL_FENCE_QUORUM, RL_QUEUE_DEFAULT);
     rl_lock *lock = take_alone(client, "writer");
@@ -229,10 +187,27 @@ static void a_legacy_record_refuses_older_tokens_and_is_kept_current(void **stat
         }
         ts_command(P1, "HSET %s fence %lld", record, token - 1);
         ts_equal(rl_fenced_set(client, key, length, lock, "fresh", 5, NULL), RL_OK);
-        ts_equal(ts_command_int(P1, "HGET %s fence", record), token);
-        assert_string_equal(ts_command(P1, "HGET %s holder", record), rl_lock_token(lock));
+        ts_equal(ts_command_int(P1, "HGET %s fence", record), token - 1);
     }
     ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(client);
+}
+
+static void the_holder_in_a_legacy_record_is_refused_after_a_successor(void **state)
+{
+    rl_client *client = client_of(ts_server_url(P1), "rl:", RL_FENCE_QUORUM, RL_QUEUE_DEFAULT);
+    rl_lock *former = take_alone(client, "writer"), *successor;
+
+    (void)state;
+    ts_command(P1, "HSET x{y}:fenced fence %lld holder %s", (long long)rl_lock_fence(former), rl_lock_token(former));
+    ts_equal(rl_fenced_set(client, "x{y}", 4, former, "1", 1, NULL), RL_OK);
+    ts_del(P1, "rl:writer");
+    successor = take_alone(client, "writer");
+    ts_equal(rl_fenced_set(client, "x{y}", 4, successor, "2", 1, NULL), RL_OK);
+    ts_equal(rl_fenced_set(client, "x{y}", 4, former, "3", 1, NULL), RL_LOST);
+    assert_true(ts_holds(P1, "x{y}", "2"));
+    rl_lock_free(former);
+    ts_equal(rl_release(successor), RL_OK);
     rl_client_free(client);
 }
 
@@ -275,10 +250,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         REAL_TEST(tokens_rise_from_a_legacy_counter),
         REAL_TEST(tokens_of_multi_locks_rise_from_a_legacy_counter),
-        REAL_TEST(a_lagging_legacy_counter_is_raised),
         REAL_TEST(inspection_shows_a_legacy_counter),
         REAL_TEST(a_legacy_counter_is_not_listed_as_a_lock),
-        REAL_TEST(a_legacy_record_refuses_older_tokens_and_is_kept_current),
+        REAL_TEST(a_legacy_record_refuses_older_tokens),
+        REAL_TEST(the_holder_in_a_legacy_record_is_refused_after_a_successor),
         REAL_TEST(legacy_keys_are_not_created_and_other_data_is_left_alone),
         REAL_TEST(only_the_names_of_own_keys_are_reserved),
     };

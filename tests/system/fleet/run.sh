@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# run.sh - the mixed fleet: redlatch with its queue and without, the last redlatch 0.1 (if the history has it), npm's redlock (versions 5 and 4,
-# over ioredis) and redis-py's Lock contend for one key with an empty prefix, on one redis-server and (without redis-py, whose Lock knows one
-# server only) on three.
+# run.sh - the mixed fleet: redlatch with its queue and without, npm's redlock (versions 5 and 4, over ioredis) and redis-py's
+# Lock contend for one key with an empty prefix, on one redis-server and (without redis-py, whose Lock knows one server only)
+# on three.
 #
 # usage: run.sh WORKER CACHE-DIR
 #   WORKER      the built worker.c
@@ -49,22 +49,10 @@ fetch "$cache/pip" "${pip_packages[*]}" python3 -m pip install --quiet --no-inpu
     --target . "${pip_packages[@]}" || skip "python3 -m pip cannot install ${pip_packages[*]} (Debian: python3-pip)"
 export NODE_PATH=$cache/npm/node_modules PYTHONPATH=$cache/pip PYTHONDONTWRITEBYTECODE=1
 
-# build_old: the worker with release 0.1, in $old.
-old=
-build_old() {
-    local prefix
-    prefix=$("$here/../../compat/releases.py" 0.1) &&
-        "${CC:-cc}" -std=c11 -D_GNU_SOURCE -I"$prefix/include" "$here/worker.c" -o "$cache/worker-0.1" \
-            -L"$prefix/lib" -Wl,-rpath,"$prefix/lib" -lredlatch -pthread &&
-        old=$cache/worker-0.1
-}
-build_old || echo 'redlatch 0.1 is not built: it is not in the history here'
-
 # contend NAME KIND URLS COUNTER SECONDS: one contender of the round.
 contend() {
     case $2 in
     ours) "$worker" "$1" "$3" "$key" "$4" "$5" ;;
-    old) "$old" "$1" "$3" "$key" "$4" "$5" ;;
     queue) "$worker" "$1" "$3" "$key" "$4" "$5" queue ;;
     unlocked) "$worker" "$1" "$3" "$key" "$4" "$5" unlocked ;;
     node4 | node5) node "$here/worker.js" "$1" "${2#node}" "$3" "$key" "$4" "$5" ;;
@@ -124,19 +112,15 @@ queue_entries() {
 
 servers_start 1 unix
 servers_vouch ''
-older=${old:+old}
 run_round control "$(servers_urls)" 1 ours node5 unlocked
 [ "$counter" -lt "$sum" ] || { echo "FAIL control: a contender without the lock lost no update"; failed=1; }
-# shellcheck disable=SC2086 # one word, or none
-judge one-server "$(servers_urls)" ours $older node5 node5 node4 python python
-# shellcheck disable=SC2086
-judge one-server-queue "$(servers_urls)" queue queue ours $older node5 python
+judge one-server "$(servers_urls)" ours node5 node5 node4 python python
+judge one-server-queue "$(servers_urls)" queue queue ours node5 python
 entries_before=$(queue_entries)
-judge queue "$(servers_urls)" queue queue queue queue queue queue "${older:-ours}"
+judge queue "$(servers_urls)" queue queue queue queue queue queue ours
 entries=$(($(queue_entries) - entries_before))
 [ $((4 * entries)) -ge "$sum" ] || { echo "FAIL queue: only $entries queue entries for $sum turns"; failed=1; }
 servers_start 2 unix
 servers_vouch ''
-# shellcheck disable=SC2086
-judge three-servers "$(servers_urls)" ours queue queue $older node5 node5 node4
+judge three-servers "$(servers_urls)" ours queue queue node5 node5 node4
 exit $failed

@@ -6,7 +6,7 @@
  * write. If two of them are ever inside at once an update is lost, and run.sh sees a counter below the number of sections.
  *
  * With a sixth argument "unlocked" it does the same without the lock: the control run, which has to lose updates. With "queue" it waits in
- * the queue. It is also built with redlatch 0.1, which has none (nor RL_VERSION_MINOR).
+ * the queue.
  */
 #include <fcntl.h>
 #include <inttypes.h>
@@ -74,12 +74,8 @@ static rl_client *new_client(const char *who, const char *urls, int queue)
     rl_options_init(&options);
     options.prefix = "";
     if (queue) {
-#ifdef RL_VERSION_MINOR
         options.queue = RL_QUEUE_ON;
         options.check_ms = 100; /* others' releases wake nobody */
-#else
-        fail(who, "this version has no queue");
-#endif
     }
     rl_client *client;
     int rc = rl_client_new(urls, &options, &client, NULL);

@@ -4,8 +4,8 @@ local function parse_counter(text)
   return text and (type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text) or -1)
 end
 
--- Returns the counter under a legacy key (sidekey.h), if there is such a key and it holds a number. Version 0.2 does not
--- keep it current, so it cannot stand in for a lost counter.
+-- Returns the counter under a legacy key (sidekey.h), if there is such a key and it holds a number. Nothing keeps it
+-- current, so it cannot stand in for a lost counter.
 local function read_legacy(key)
   local text = key and redis.pcall('GET', key)
   local n = parse_counter(text)
