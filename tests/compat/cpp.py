@@ -10,6 +10,7 @@ from harness import HERE, NotApplicable, Servers, expect, expect_equal, output, 
 TS_LATE = 112  # tests/support/check.h
 # A test of a temporary Result<Lock> has been deprecated since 0.5.
 WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-error=deprecated-declarations"]
+UNDEFINED_BEHAVIOR = "test_exit.cpp"  # It uses objects after their destructors have run, which the manual never allowed.
 WRAP = "-Wl,--wrap=rl_client_new,--wrap=rl_async_open"  # for upgraded.c
 JOB = """
 #include <redlatch.hpp>
@@ -28,7 +29,7 @@ int main(int, char **argv) { return JOB(argv[1]) || in_library(argv[1]); }
 
 def tests_of(release):
     """Each test's path, by its text and that of the headers beside it."""
-    paths = sorted(release.source.glob("tests/**/cpp/test_*.cpp"))
+    paths = sorted(path for path in release.source.glob("tests/**/cpp/test_*.cpp") if path.name != UNDEFINED_BEHAVIOR)
     return {"".join(each.read_text() for each in [path, *sorted(path.parent.glob("*.hpp"))]): path for path in paths}
 
 
@@ -52,8 +53,7 @@ def cpp_tests_pass(old, new):
             if done.returncode == TS_LATE:  # a second try, as in tests/run_tests.py
                 done = run(program, env=new.env)
             said = (done.stdout + done.stderr)[-3000:].replace("[  FAILED  ]", "failed:")
-            has_run = "[  PASSED  ]" in said or "CMUnitTest" not in test.read_text()  # A plain program has only its status.
-            expect(done.returncode == 0 and has_run, f"{test.name}: exit {done.returncode}\n{said}")
+            expect(done.returncode == 0 and "[  PASSED  ]" in said, f"{test.name}: exit {done.returncode}\n{said}")
 
 
 def hidden_headers_coexist(old, new):

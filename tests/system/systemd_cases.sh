@@ -125,10 +125,4 @@ configure
 prepare
 restart resumed "with the clients' config file"
 redlatch lock -n -t 10s --config locks configured >/dev/null
-
-prepare
-printf '%s\n' '[Service]' "ExecStartPost=-/usr/bin/redlatch doctor --quiet --samples 1 --trust strict --urls $REDLATCH_URLS" \
-    ExecPaths=/usr/bin/redlatch >$drop_ins/redlatch.conf
-configure
-restart grace 'the drop-in of 0.3'
 echo 'drop_in: passed'

@@ -22,9 +22,6 @@ foreach program : ['cpp', 'mutex']
     )
   endforeach
 endforeach
-# This one is optimized, since only then may a compiler drop the stores of a destructor.
-exit_test = executable('test_exit', 'test_exit.cpp', dependencies: redlatch_dep, override_options: ['cpp_std=c++17', 'optimization=2', 'debug=false'])
-test('exit', exit_test, suite: ['cpp', 'plain'])
 test('cpp warnings', files('warnings.sh'), suite: 'examples', timeout: 600)
 
 if build_examples

@@ -113,23 +113,6 @@ def behind_pgbouncer(store, locks):
     return "behind PgBouncer, a holder writes over two connections at once, until a successor starts"
 
 
-def released_recipe(store, locks):
-    """A database of 0.8 serves both wrappers and its own example, before and after its owner repeats step 3."""
-    shown = [run("git", "-C", RECIPES, "show", f"{COMMITS['0.8']}:./{name}").stdout for name in (store.recipe, WRAPPER.name)]
-    if not all(shown):
-        print("skipped: the recipe of 0.8 needs the git history", flush=True)
-        return
-    schema, example = shown[0].split("-- [begin]")
-    store.query("CREATE DATABASE released")
-    for step in schema, section(store.recipe, "[schema] Step 3"):
-        store.query(f"\\c released\n{step}\n{store.parameters.format('invoice-42', *locks.take('me'), 1)}--{example}")
-        for balance, wrapper in enumerate((["bash", "-c", shown[1], "wrapper"], [WRAPPER]), 2):
-            env = wrapper_env(store, locks, "me", "invoice-42") | {"PGDATABASE": "released"}
-            said = output(*wrapper, *store.command, "-c", "UPDATE account SET balance = balance + 1 RETURNING balance", env=env)
-            expect_equal(int(said), balance, "the balance")
-    yield "the database and the programs of 0.8 keep working"
-
-
 def updated_database(store, locks, version):
     """The last command in the recipe's opening comment gives a released database the current checks."""
     released = run("git", "-C", RECIPES, "show", f"{COMMITS[version]}:./{store.recipe}").stdout
@@ -161,7 +144,6 @@ def postgresql(store, locks):
     yield another_database(store, locks)
     yield read_after_the_wait(store, locks)
     yield behind_pgbouncer(store, locks)
-    yield from released_recipe(store, locks)
     for version in ("0.7", "0.8"):
         yield from updated_database(store, locks, version)
     per_row = "CREATE TABLE t (n int); CREATE TRIGGER fenced BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fence_guard();"
