@@ -3,7 +3,6 @@
 #include "env/text.h"
 
 #include "core/digits.h"
-#include "os/port.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -34,110 +33,26 @@ int rli_read_errno(rl_read_error *error, int number)
 
 /* ---- Encodings ---- */
 
-struct encoding {
-    size_t width; /* bytes per code unit */
-    bool big_endian;
-};
-
-static uint32_t unit_at(const unsigned char *bytes, struct encoding encoding)
+int rli_text_decode(char *buffer, size_t length, rl_read_error *error)
 {
-    uint32_t unit = 0;
-
-    for (size_t i = 0; i < encoding.width; i++)
-        unit = unit << 8 | bytes[encoding.big_endian ? i : encoding.width - 1 - i];
-    return unit;
-}
-
-/* A wide encoding shows in the first character, which is a byte order mark or ASCII in every file that we read. */
-static struct encoding detect(const unsigned char *bytes, size_t length)
-{
-    static const struct encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
-
-    for (size_t i = 0; i < sizeof wide / sizeof *wide; i++) {
-        uint32_t first = length >= wide[i].width ? unit_at(bytes, wide[i]) : 0;
-        if (first == 0xfeff || (first > 0 && first < 0x80))
-            return wide[i];
-    }
-    return (struct encoding){1, false};
-}
-
-static bool is_character(uint32_t code)
-{
-    return code <= 0x10ffff && (code < 0xd800 || code > 0xdfff);
-}
-
-static size_t put_utf8(char *to, uint32_t code)
-{
-    static const unsigned char lead[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    size_t length = 1 + (size_t)(code >= 0x80) + (size_t)(code >= 0x800) + (size_t)(code >= 0x10000);
-
-    for (size_t i = length - 1; i > 0; i--, code >>= 6)
-        to[i] = (char)(0x80 | (code & 0x3f));
-    to[0] = (char)(lead[length] | code);
-    return length;
-}
-
-/* Writes at most 2 * length bytes. Returns how many, or SIZE_MAX if the input is malformed. */
-static size_t to_utf8(const unsigned char *bytes, size_t length, struct encoding encoding, char *to)
-{
-    size_t written = 0;
-
-    if (length % encoding.width)
-        return SIZE_MAX;
-    for (size_t at = 0; at < length; at += encoding.width) {
-        uint32_t code = unit_at(bytes + at, encoding);
-        if (encoding.width == 2 && code >> 10 == 0x36 && at + 2 < length && unit_at(bytes + at + 2, encoding) >> 10 == 0x37) {
-            at += 2;
-            code = 0x10000 + ((code & 0x3ff) << 10 | (unit_at(bytes + at, encoding) & 0x3ff));
-        }
-        if (!is_character(code))
-            return SIZE_MAX;
-        written += put_utf8(to + written, code);
-    }
-    return written;
-}
-
-static int transcode(char *buffer, size_t *length, size_t size, struct encoding encoding, rl_read_error *error)
-{
-    size_t room = 2 * *length;
-    char *utf8 = rli_calloc(room);
-    int rc = RL_OK;
-
-    if (!utf8)
-        return rli_read_errno(error, ENOMEM);
-    size_t written = to_utf8((const unsigned char *)buffer, *length, encoding, utf8);
-    if (written == SIZE_MAX) {
-        rc = rli_read_error(error, 0, "not valid UTF-%zu; save the file as UTF-8", 8 * encoding.width);
-        error->sys_errno = EILSEQ;
-    } else if (written >= size) {
-        rc = rli_read_errno(error, EFBIG);
-    } else {
-        explicit_bzero(buffer, *length);
-        memcpy(buffer, utf8, written);
-        *length = written;
-    }
-    explicit_bzero(utf8, room); /* passwords */
-    rli_free(utf8);
-    return rc;
-}
-
-int rli_text_decode(char *buffer, size_t length, size_t size, rl_read_error *error)
-{
-    struct encoding encoding = detect((const unsigned char *)buffer, length);
-    int rc = encoding.width > 1 ? transcode(buffer, &length, size, encoding, error) : RL_OK;
     size_t written = 0;
     uint32_t line = 1;
 
-    if (rc)
-        return rc;
-    /* A string terminator that was saved with the text, or the end-of-file mark of DOS. */
-    if (length && (buffer[length - 1] == '\0' || buffer[length - 1] == '\x1a'))
+    if (length && (unsigned char)buffer[0] >= 0xfe) { /* UTF-8 has no such byte; the byte order mark of UTF-16 has two. */
+        rli_read_error(error, 0, "looks like UTF-16 or UTF-32; save the file as UTF-8");
+        error->sys_errno = EILSEQ;
+        return RL_E_INVALID;
+    }
+    if (length && buffer[length - 1] == '\0') /* a string terminator that was saved with the text */
         length--;
     buffer[length] = '\0';
     for (size_t at = length >= 3 && memcmp(buffer, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; at < length; at++) {
         char byte = buffer[at];
         if (!byte)
-            return rli_read_error(error, line, "contains a NUL byte; save the file as plain text in UTF-8");
+            return rli_read_error(error, line,
+                                  "contains a NUL byte, as UTF-16 and UTF-32 do; save the file as plain text in UTF-8");
+        if (byte == '\x1a' && at == length - 1)
+            return rli_read_error(error, line, "ends with Ctrl-Z (0x1a), the end-of-file mark of DOS; remove that byte");
         if (byte == '\r' && buffer[at + 1] == '\n')
             continue;
         if (byte == '\r')
@@ -151,17 +66,21 @@ int rli_text_decode(char *buffer, size_t length, size_t size, rl_read_error *err
 
 bool rli_text_is_utf8(const char *text)
 {
+    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000}; /* by length: only the shortest form is valid */
+
     while (*text) {
         unsigned char lead = (unsigned char)*text;
         size_t length = 1 + (size_t)(lead >= 0xc0) + (size_t)(lead >= 0xe0) + (size_t)(lead >= 0xf0);
         uint32_t code = length == 1 ? lead : lead & (0x7fU >> length);
-        char again[4];
 
-        if (strnlen(text, length) < length)
+        if ((lead & 0xc0) == 0x80 || lead >= 0xf8)
             return false;
-        for (size_t i = 1; i < length; i++)
+        for (size_t i = 1; i < length; i++) {
+            if (((unsigned char)text[i] & 0xc0) != 0x80)
+                return false;
             code = code << 6 | ((unsigned char)text[i] & 0x3fU);
-        if (!is_character(code) || put_utf8(again, code) != length || memcmp(again, text, length) != 0)
+        }
+        if (code < least[length] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
             return false;
         text += length;
     }

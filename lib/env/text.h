@@ -13,10 +13,9 @@ struct rli_slice {
     const char *from, *to;
 };
 
-/* Converts the `length` bytes of a file, in place, to a string whose lines end with '\n'. UTF-16 and UTF-32 become UTF-8; other
- * bytes stay as they are, and a byte order mark is dropped. The buffer has `size` > length bytes.
- * Returns RL_OK, or RL_E_INVALID or RL_E_NO_MEMORY with *error. */
-int rli_text_decode(char *buffer, size_t length, size_t size, rl_read_error *error);
+/* Converts the `length` bytes of a file, in place, to a string whose lines end with '\n', and drops UTF-8's byte order mark.
+ * Other bytes stay as they are. The buffer has more than `length` bytes. Returns RL_OK, or RL_E_INVALID with *error. */
+int rli_text_decode(char *buffer, size_t length, rl_read_error *error);
 
 bool rli_text_is_utf8(const char *text);
 

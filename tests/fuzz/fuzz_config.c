@@ -75,7 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *buffer = text_of(data, size);
     rl_read_error error;
 
-    if (rli_text_decode(buffer, size, size + 1, &error) == RL_OK)
+    if (rli_text_decode(buffer, size, &error) == RL_OK)
         check_text(buffer, size);
     else
         check_error(&error, size);
