@@ -54,4 +54,8 @@ void raw_variant_free(const struct variant *variant);
 /* The part of the scenario "trust" that counts, on one server. */
 void count_calls_of_trust(struct report *report, struct nodes *nodes);
 
+/* In loop.c: the traced run of a loop, and the system calls of a descriptor against those of libevent, on one server. */
+void loop_traced(bool descriptor, const char *urls, int outstanding, int rounds);
+void count_calls_of_descriptor(struct report *report, struct nodes *nodes);
+
 #endif

@@ -32,11 +32,4 @@ double count_instructions(struct nodes *nodes, const char *kind);
 
 void count_calls_of_owner(struct report *report, struct nodes *nodes); /* against a cycle without one */
 
-/* The traced run of a loop, which is in loop.c. */
-void loop_traced(bool descriptor, const char *urls, int outstanding, int rounds);
-void count_calls_of_descriptor(struct report *report, struct nodes *nodes); /* against libevent, on one server */
-
-/* The traced run itself: what main does on --traced=KIND:CYCLES. */
-void calls_traced(const char *kind_and_cycles, const char *urls);
-
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* main.c - redlatch-bench: where redlatch stands against the raw limit. See README.md in this directory. */
 #include "bench.h"
-#include "calls.h"
+#include "traced.h"
 
 #include "../tests/support/check.h"
 
@@ -159,27 +159,6 @@ static const char *read_options(int argc, char **argv, struct bench *bench, cons
     return json;
 }
 
-bool wanted(const struct bench *bench, int count)
-{
-    for (int i = 0; bench->counts[i]; i++) {
-        if (bench->counts[i] == count)
-            return true;
-    }
-    return !bench->counts[0];
-}
-
-bool bench_open(struct bench *bench, const char *scenario, struct nodes *nodes, int count, enum transport transport)
-{
-    char reason[120];
-    if (nodes_open(nodes, count, transport, bench->urls))
-        return true;
-    snprintf(reason, sizeof reason,
-             "the cases with %d server%s over %s, because too few of the servers in use are reached that way", count,
-             count == 1 ? "" : "s", transport == OVER_UNIX ? "unix sockets" : "TCP");
-    report_skip(&bench->report, scenario, reason);
-    return false;
-}
-
 static const struct scenario *scenario_named(const char *name)
 {
     for (int i = 0; i < SCENARIOS; i++) {
@@ -230,7 +209,7 @@ int main(int argc, char **argv)
     *bench = (struct bench){.core = -1, .tries = 1};
     const char *traced = NULL, *json = read_options(argc, argv, bench, &traced);
     if (traced) {
-        calls_traced(traced, bench->urls);
+        traced_run(traced, bench->urls);
         return 0;
     }
     for (int i = optind; i < argc; i++)
