@@ -65,7 +65,7 @@ def restart(peer: Peer) -> str:
     result = figure(peer, "restart-1")
     if not result or "skipped" in result:
         return MISSING
-    kept = "regranted to a new client†" if peer["name"].startswith("redlatch") else "kept"
+    kept = "not regranted†" if peer["name"].startswith("redlatch") else "kept"
     return kept if result["granted_again_s"] is None else "regranted"
 
 
@@ -111,8 +111,8 @@ def comparison(results: dict[str, Any]) -> Iterator[str]:
             "Held lock after a restart": restart,
         },
     )
-    yield "† The servers have no persistence. redlatch refuses a client that was connected before the restart, and a new one"
-    yield "too (`bench/survival.py BUILD_DIR restart`). Consul ran in memory."
+    yield "† The servers have no persistence. redlatch grants nothing until the lost leases have ended"
+    yield "([data loss](../docs/performance.md#data-loss)). Consul ran in memory."
     yield ""
     yield "On five servers:"
     yield from table(

@@ -13,7 +13,7 @@ the other. Run install.sh first. What cannot be run is skipped with the reason.
 #   set K MS                 the same with K locks in one call, all or none
 #   many K MS                the same with K locks at once
 #   contend W MS HOLD_US     the same with W waiters for one lock; latencies are of hand-offs, and at_us is the time of the start
-#   take KEY TTL_MS WAIT_MS  takes a lock and keeps it: held, error
+#   take KEY TTL_MS WAIT_MS  takes a lock and keeps it: held, error. For redis-py, redsync and Redisson, a ttl of 0 is their default
 #   release                  releases it: released, error
 #   quit                     exits
 #

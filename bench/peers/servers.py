@@ -155,8 +155,9 @@ class Servers:
 
 
 class Redis(Servers):
-    def __init__(self, count, cores=None):
+    def __init__(self, count, cores=None, options=()):
         self.count = count
+        self.options = options  # further arguments of redis-server
         super().__init__(cores)
         for i in range(count):
             self.vouch(i)
@@ -177,7 +178,8 @@ class Redis(Servers):
 
     def command(self, i):
         port = str(self.ports[i])
-        return [self.program, "--bind", "127.0.0.1", "--port", port, "--save", "", "--appendonly", "no", "--loglevel", "warning"]
+        return [self.program, "--bind", "127.0.0.1", "--port", port, "--save", "", "--appendonly", "no", "--loglevel", "warning",
+                *self.options]  # fmt: skip
 
     def ask(self, i, *words):
         """One command, its raw answer."""

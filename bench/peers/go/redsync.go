@@ -16,7 +16,11 @@ import (
 type redsyncLocker struct{ rs *redsync.Redsync }
 
 func (l redsyncLocker) acquire(ctx context.Context, key string, ttl time.Duration) (func() error, error) {
-	mutex := l.rs.NewMutex(key, redsync.WithExpiry(ttl))
+	var options []redsync.Option
+	if ttl > 0 {
+		options = append(options, redsync.WithExpiry(ttl))
+	}
+	mutex := l.rs.NewMutex(key, options...)
 	if err := mutex.LockContext(ctx); err != nil {
 		return nil, err
 	}

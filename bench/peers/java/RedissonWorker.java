@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 /* RedissonWorker.java - the worker for Redisson. Modes: lock (RLock), fair (RFairLock), fenced (RFencedLock).
  *
- * One server; its RedLock object is deprecated. Locks are taken with a lease time, so its watchdog does not renew them. The clients
- * of the waiters have two threads and two connections each instead of 16 + 32 and 24, or sixteen of them would not fit.
+ * One server; its RedLock object is deprecated. Locks are taken with a lease time, so its watchdog does not renew them, unless `take`
+ * is given a ttl of 0. The clients of the waiters have two threads and two connections each instead of 16 + 32 and 24, or sixteen of
+ * them would not fit.
  */
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -236,7 +237,9 @@ public class RedissonWorker {
             case "take":
                 try {
                     RLock lock = lock(own, words[1]);
-                    if (!lock.tryLock(n[3], n[2], TimeUnit.MILLISECONDS))
+                    boolean taken = n[2] > 0 ? lock.tryLock(n[3], n[2], TimeUnit.MILLISECONDS)
+                                             : lock.tryLock(n[3], TimeUnit.MILLISECONDS);
+                    if (!taken)
                         throw new IllegalStateException("busy");
                     held = lock;
                     say("{\"held\": true}");

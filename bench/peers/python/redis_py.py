@@ -11,7 +11,7 @@ class RedisPy:
         self.client = redis.Redis.from_url(urls[0], max_connections=1000)
 
     def acquire(self, key, ttl_ms, wait_ms):
-        lock = self.client.lock(key, timeout=ttl_ms / 1000, blocking_timeout=wait_ms / 1000)
+        lock = self.client.lock(key, timeout=ttl_ms / 1000 or None, blocking_timeout=wait_ms / 1000)
         if not lock.acquire():
             raise TimeoutError("busy")
         return lock
