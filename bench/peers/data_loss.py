@@ -63,6 +63,7 @@ def flood(server: Any) -> None:
     with socket.create_connection(("127.0.0.1", server.ports[0]), timeout=5) as link, link.makefile("rb") as replies:
         for key in keys:
             link.sendall(f"SET {key} {'x' * FLOOD_BYTES} EX 3600\r\n".encode())
+        for _ in keys:
             replies.readline()
     server.ask(0, "DEL", *keys)
     if "evicted_keys:0\r" in server.ask(0, "INFO", "stats"):
