@@ -63,8 +63,6 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
     if (reply->type == RLI_ERROR) {
         session->size = session->count = 0;
         add_text(session, reply->text, rli_error_words(reply));
-    } else if (!session->count && (reply->type == RLI_BULK || reply->type == RLI_STATUS)) { /* Short replies bypass the parser. */
-        add_text(session, reply->text, strlen(reply->text));
     }
     if (session->node->parser != &session->collector &&
         rli_map_parser_end((struct rli_map_parser *)session->node->parser, reply) != RLI_MAP_OK)
