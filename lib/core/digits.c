@@ -7,6 +7,7 @@ const char *rli_read_decimal(const char *from, const char *end, uint64_t max, ui
     const char *at = from;
     uint64_t value = 0;
 
+    *ret = 0;
     for (; at < end && *at >= '0' && *at <= '9'; at++)
         if (__builtin_mul_overflow(value, 10, &value) || __builtin_add_overflow(value, *at - '0', &value))
             return NULL;

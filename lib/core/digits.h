@@ -8,8 +8,8 @@
 
 #define RLI_MAX_DECIMAL INT64_C(999999999999999999) /* 18 digits */
 
-/* Reads the decimal digits at the start of the text, without a sign or blanks, and returns where they end. Returns NULL if there are
- * none, or if their value is above `max`. */
+/* Reads the decimal digits at the start of the text, without a sign or blanks, and returns where they end. If there are none, or their value
+ * is above `max`, it returns NULL, and *ret is 0. */
 const char *rli_read_decimal(const char *from, const char *end, uint64_t max, uint64_t *ret);
 
 /* Returns the number if the text is nothing else and it is at most `max`; otherwise -1. */
