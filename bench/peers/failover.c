@@ -279,9 +279,9 @@ static int print_cell(struct run runs[][MAX_LIBRARIES], long count, int library)
     qsort(waits, (size_t)count, sizeof waits[0], by_value);
     int64_t median = waits[count / 2];
     if (median == INT64_MAX) {
-        printf(" %d/%d | >%d |", twice, held, WATCH_MS / 1000);
+        printf(" %d/%d, >%d s |", twice, held, WATCH_MS / 1000);
     } else {
-        printf(" %d/%d | %.1f |", twice, held, (double)median / 1000);
+        printf(" %d/%d, %.1f s |", twice, held, (double)median / 1000);
     }
     return twice;
 }
@@ -302,14 +302,14 @@ int main(int argc, char **argv)
     char own_command[64];
     const char *commands[MAX_LIBRARIES] = {own_command};
     snprintf(own_command, sizeof own_command, "/proc/%d/exe --worker", (int)getpid());
-    printf("| Event | redlatch: twice | pause |");
+    printf("| Event | redlatch |");
     for (ptrdiff_t i = 1; i < libraries; i++) {
-        printf(" %s: twice | pause |", argv[2 * i]);
+        printf(" %s |", argv[2 * i]);
         commands[i] = argv[2 * i + 1];
     }
     printf("\n|---|");
     for (int i = 0; i < libraries; i++) {
-        printf("---|---|");
+        printf("---|");
     }
     for (size_t f = 0; f < sizeof faults / sizeof faults[0]; f++) {
         printf("\n");

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Prints the failover table of docs/performance.md: redlatch, redis-py and Redisson on real Sentinels and clusters. Installs and
-# builds what is missing. A run of all faults takes about seven minutes.
+# Prints the failover tables of docs/performance.md and bench/results.md: redlatch, redis-py and Redisson on real Sentinels and clusters.
+# Installs and builds what is missing. A run of all faults takes about seven minutes.
 #
 # usage: bench/peers/failover.sh [RUNS]      default: 3
 # Exit: 0, or 1 if redlatch had two holders or something failed.

@@ -167,9 +167,9 @@ static int print_cell(struct run runs[][MAX_LIBRARIES], long count, int library)
         longest = runs[r][library].longest_gap_ms > longest ? runs[r][library].longest_gap_ms : longest;
     }
     if (longest == INT64_MAX)
-        printf(" %d/%d | >%d |", twice, held, WATCH_MS / 1000);
+        printf(" %d/%d, >%d s |", twice, held, WATCH_MS / 1000);
     else
-        printf(" %d/%d | %.1f |", twice, held, (double)longest / 1000);
+        printf(" %d/%d, %.1f s |", twice, held, (double)longest / 1000);
     return twice;
 }
 
