@@ -438,7 +438,7 @@ static void doctor_computes_the_ttl_for_a_failover(void **state)
     output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--max-ttl=30s", "--urls", service->url, NULL});
     contains(output, "down-after-milliseconds is 30000: a failover can stop renewal for 34 s");
     contains(output,
-             "51 s for locks, 63 s for run, 102 s for leaders; for a ttl above 30000 ms, first raise max_ttl_ms in every client");
+             "51 s for locks, 63 s for run, 102 s for leaders; for one above 30000 ms, first raise max_ttl_ms in every client");
     output_of((const char *[]){TOOL, "doctor", "--samples=1", "--node-timeout=5s", "--json", "--urls", cluster->url, NULL});
     contains(output, "cluster-node-timeout is 15000: a failover can stop renewal for 27 s");
     contains(output, "40 s for locks, 51 s for run, 80 s for leaders\"");
