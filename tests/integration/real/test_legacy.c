@@ -68,12 +68,19 @@ static rl_lock *take_alone(rl_client *client, const char *name)
     return lock;
 }
 
-/* A later attempt is made with a copy of the handle. */
+/* A later attempt is made with a copy of the handle. The first holder has no fencing token, or it would raise the counter itself. */
 static rl_lock *take_after_waiting(rl_client *client, const char *name)
 {
+    rl_request request;
     rl_lock *first;
 
-    ts_equal(take(client, name, 60, SOON, NULL, &first), RL_OK);
+    rl_request_init(&request);
+    request.name = name;
+    request.name_len = strlen(name);
+    request.ttl_ms = 60;
+    request.wait_ms = SOON;
+    request.fence = RL_FENCE_NONE;
+    ts_equal(rl_acquire_with(client, &request, NULL, &first), RL_OK);
     rl_lock_free(first);
     return take_alone(client, name);
 }
