@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* topology.c - Sentinel and Cluster: the cost of a cycle, how soon locks work after a failover or a slot's move, and how the load
- * spreads over shards. All clients have the default options. */
+ * spreads over shards. All clients have the default options, but for one prefix. */
 #include "bench.h"
 #include "raw.h"
 #include "raw_command.h"
@@ -28,7 +28,12 @@ static void compare_cycles(struct bench *bench, ts_deployment *d)
     ts_name_on(d, primary, "rl:", "bench-ours", 0, our_name);
     ts_name_on(d, primary, "rl:", "bench-them", 0, raw_name);
     struct our_cycle ours = {.client = client_or_die(d->url, NULL), .name = our_name};
-    struct our_cycle plain = {.client = client_or_die(ts_server_url(primary), NULL), .name = our_name};
+    /* A plain URL gets no locks under a prefix that Sentinel's clients use (T18), so it has its own, of the same length. */
+    rl_options options;
+    rl_options_init(&options);
+    options.prefix = "pl:";
+    ts_vouch(primary, options.prefix);
+    struct our_cycle plain = {.client = client_or_die(ts_server_url(primary), &options), .name = our_name};
     our_cycle(&ours);
     snprintf(raw_key, sizeof raw_key, "rl:%s", raw_name);
     raw_blocking *raw = raw_blocking_new(&(struct address){.host = "127.0.0.1", .port = ts_server_port(primary)}, raw_key);
