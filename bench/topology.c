@@ -131,7 +131,7 @@ static void measure_moves(struct bench *bench, ts_deployment *d)
 /* ---- Shards ---------------------------------------------------------------------------------------------------------------- */
 
 struct load {
-    int64_t commands, polls;
+    int64_t commands, polls, infos;
 };
 
 /* All that a server has run since its counters were reset, but for the bench's own questions. */
@@ -142,6 +142,8 @@ static struct load load_of(ts_server *server)
         int64_t calls = strtoll(strstr(line, "calls=") + strlen("calls="), NULL, 10);
         if (strncmp(line, "cmdstat_cluster", 15) == 0) {
             load.polls += calls;
+        } else if (strncmp(line, "cmdstat_info", 12) == 0) {
+            load.infos += calls;
         } else if (strncmp(line, "cmdstat_config", 14) != 0) {
             load.commands += calls;
         }
@@ -157,7 +159,7 @@ static void count_per_shard(struct bench *bench, int shards)
     char name[32], key[40], label[32];
     struct our_cycle ours = {.client = client_or_die(d->url, NULL), .name = name};
     struct our_cycle plain = {.client = client_or_die(ts_server_url(standalone), NULL), .name = "n"};
-    int64_t own[MAX_SHARDS] = {0}, others = 0, most_polls = 0;
+    int64_t own[MAX_SHARDS] = {0}, others = 0, most_polls = 0, most_infos = 0;
     our_cycle(&plain);
     ts_command(standalone, "CONFIG RESETSTAT");
     our_cycle(&plain);
@@ -186,11 +188,15 @@ static void count_per_shard(struct bench *bench, int shards)
         report_figure(&bench->report, "topology", label, "polls", (double)load.polls / seconds, "a second");
         others += llabs(load.commands - own[shard] * per_cycle);
         most_polls = load.polls > most_polls ? load.polls : most_polls;
+        most_infos = load.infos > most_infos ? load.infos : most_infos;
     }
-    report_goal(&bench->report, "P21", AT_MOST, 0, 0, (double)others, "%d shards: commands beyond a shard's own locks and polls",
-                shards);
+    report_goal(&bench->report, "P21", AT_MOST, 0, 0, (double)others,
+                "%d shards: commands beyond a shard's own locks, polls and INFO", shards);
     report_goal(&bench->report, "P21", AT_MOST, 1.4, 1.4, (double)(most_polls - 1) / seconds,
                 "%d shards: polls a second at a shard", shards);
+    /* A busy client asks for three sections every 250 ms, to see whether the server may evict. */
+    report_goal(&bench->report, "P21", AT_MOST, 12, 12, (double)(most_infos - 3) / seconds, "%d shards: INFO a second at a shard",
+                shards);
     rl_client_free(ours.client);
     rl_client_free(plain.client);
     ts_server_stop(standalone);
