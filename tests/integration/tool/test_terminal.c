@@ -356,11 +356,11 @@ static void doctor_names_the_latest_grace_period(void **state)
         ts_flush(shard->server);
         snprintf(expected, sizeof expected, ":%d\",\"text\":\"waiters poll: no SUBSCRIBE; the server is new", shard->port);
         for (int run = 0; run < 3; run++) {
-            output_of(
-                (const char *[]){TOOL, "doctor", "--urls", cluster->url, "--node-timeout=10s", "--samples=1", "--json", NULL});
+            output_of((const char *[]){TOOL, "doctor", "--urls", cluster->url, "--max-ttl=24h", "--node-timeout=10s", "--samples=1",
+                                       "--json", NULL});
             ts_check(strstr(output, expected), "flush %d: %s", i, output);
         }
-        backdate(shard->server, 30 * 24);
+        backdate(shard->server, 1); /* Its grace period still runs. */
     }
     ts_deployment_stop(cluster);
 }
