@@ -304,21 +304,75 @@ static void faults_before_the_prompt(void **state)
 }
 
 /* The other two URLs grant locks, so the prompt comes while the primary's new canary is less than a second old (T4). */
+static bool has_granted(void *third)
+{
+    return strstr(ts_command(third, "INFO commandstats"), "cmdstat_set:") != NULL;
+}
+
+/* The third server grants locks, while the other two are full and so hold back the prompt. */
+static void begin_without_a_quorum(ts_servers *two, ts_server *third, const char *third_url)
+{
+    char urls[2 * sizeof two->urls];
+
+    ts_time_limit(300);
+    ts_ok(third, "CONFIG RESETSTAT");
+    ts_servers_start(two, 2, NULL);
+    ts_ok(two->at[0], "CONFIG SET maxmemory 1");
+    ts_ok(two->at[1], "CONFIG SET maxmemory 1");
+    snprintf(urls, sizeof urls, "%s,%s", two->urls, third_url);
+    drill = start("bench", "--drill", "--json", "--urls", urls, "--ttl", "30s");
+    await_text(&drill, "first error");
+    ts_check(ts_eventually(SOON, has_granted, third), "the third server has granted nothing");
+}
+
+static void make_room_and_expect_no_event(ts_servers *two)
+{
+    ts_ok(two->at[0], "CONFIG SET maxmemory 0");
+    ts_ok(two->at[1], "CONFIG SET maxmemory 0");
+    await_text(&drill, "trigger the failover now");
+    await_rounds(two->at[0], 5);
+    interrupt_and_expect(BUSY, "o failover was noticed");
+}
+
 static void loss_behind_sentinel_before_the_prompt(void **state)
 {
     ts_deployment *d = ts_sentinel_start(&(ts_deployment_options){0});
-    ts_server *two[] = {ts_server_start(NULL), ts_server_start(NULL)};
-    char urls[1024];
+    ts_server *primary = ts_primary_at(d, 0);
+    ts_servers two;
 
     (void)state;
-    snprintf(urls, sizeof urls, "%s,%s,%s", ts_server_url(two[0]), ts_server_url(two[1]), d->url);
-    ts_ok(ts_primary_at(d, 0), "FLUSHALL");
-    /* The grace period dates from this client. On a busy machine, the drill itself may notice the loss only after its prompt. */
-    ts_equal(client("lock", "-n", "--ttl", "30s", "--urls", d->url, "first"), BUSY);
-    assert_true(ts_wait_present(ts_primary_at(d, 0), CANARY, SOON));
-    begin(urls, "--ttl", "30s", "--node-timeout", "10s");
-    await_rounds(two[0], 8);
-    interrupt_and_expect(BUSY, "No failover was noticed");
+    begin_without_a_quorum(&two, primary, d->url);
+    ts_ok(primary, "FLUSHALL");
+    assert_true(ts_wait_present(primary, CANARY, SOON)); /* The grace period dates from this. */
+    ts_sleep_ms(500); /* The prompt comes halfway through the second in which that period shows no age. */
+    make_room_and_expect_no_event(&two);
+}
+
+/* The other two servers answer first, so a client reads this one's reply only in its next call. */
+static void loss_on_a_far_server_before_the_prompt(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+    ts_servers two;
+
+    (void)state;
+    begin_without_a_quorum(&two, own, ts_proxy_url(start_relay(ts_server_port(own), 10)));
+    ts_ok(own, "FLUSHALL");
+    assert_true(ts_wait_present(own, CANARY, SOON));
+    ts_sleep_ms(500); /* The prompt comes half a second into the grace period. */
+    make_room_and_expect_no_event(&two);
+}
+
+/* The server refuses writes, so it gets no canary and its grace period never starts. */
+static void unrecorded_loss_before_the_prompt(void **state)
+{
+    ts_server *own = ts_server_start(NULL);
+    ts_servers two;
+
+    (void)state;
+    begin_without_a_quorum(&two, own, ts_server_url(own));
+    ts_ok(own, "CONFIG SET maxmemory 1");
+    ts_ok(own, "FLUSHALL");
+    make_room_and_expect_no_event(&two);
 }
 
 static void stall(void **state)
@@ -448,6 +502,8 @@ int main(int argc, char **argv)
         ts_test(no_event_behind_sentinel),
         ts_test(no_event_in_a_cluster),
         ts_test(loss_behind_sentinel_before_the_prompt),
+        ts_test(loss_on_a_far_server_before_the_prompt),
+        ts_test(unrecorded_loss_before_the_prompt),
     };
     bool quick = argc > 1 && strcmp(argv[1], "--quick") == 0;
 
