@@ -303,7 +303,6 @@ static void faults_before_the_prompt(void **state)
     check_output("waiting to begin");
 }
 
-/* The other two URLs grant locks, so the prompt comes while the primary's new canary is less than a second old (T4). */
 static bool has_granted(void *third)
 {
     return strstr(ts_command(third, "INFO commandstats"), "cmdstat_set:") != NULL;
@@ -320,20 +319,23 @@ static void begin_without_a_quorum(ts_servers *two, ts_server *third, const char
     ts_ok(two->at[0], "CONFIG SET maxmemory 1");
     ts_ok(two->at[1], "CONFIG SET maxmemory 1");
     snprintf(urls, sizeof urls, "%s,%s", two->urls, third_url);
-    drill = start("bench", "--drill", "--json", "--urls", urls, "--ttl", "30s");
+    drill = start("bench", "--drill", "--json", "--urls", urls, "--ttl", "30s", "--node-timeout", "10s");
     await_text(&drill, "first error");
     ts_check(ts_eventually(SOON, has_granted, third), "the third server has granted nothing");
 }
 
+/* The prompt comes half a second after the fault. The drill cannot tell the order of events within one of its ticks. */
 static void make_room_and_expect_no_event(ts_servers *two)
 {
+    ts_sleep_ms(500);
     ts_ok(two->at[0], "CONFIG SET maxmemory 0");
     ts_ok(two->at[1], "CONFIG SET maxmemory 0");
     await_text(&drill, "trigger the failover now");
-    await_rounds(two->at[0], 5);
-    interrupt_and_expect(BUSY, "o failover was noticed");
+    await_rounds(two->at[0], 8);
+    interrupt_and_expect(BUSY, "No failover was noticed");
 }
 
+/* The prompt comes while the primary's new canary is less than a second old (T4). */
 static void loss_behind_sentinel_before_the_prompt(void **state)
 {
     ts_deployment *d = ts_sentinel_start(&(ts_deployment_options){0});
@@ -344,7 +346,6 @@ static void loss_behind_sentinel_before_the_prompt(void **state)
     begin_without_a_quorum(&two, primary, d->url);
     ts_ok(primary, "FLUSHALL");
     assert_true(ts_wait_present(primary, CANARY, SOON)); /* The grace period dates from this. */
-    ts_sleep_ms(500); /* The prompt comes halfway through the second in which that period shows no age. */
     make_room_and_expect_no_event(&two);
 }
 
@@ -358,7 +359,6 @@ static void loss_on_a_far_server_before_the_prompt(void **state)
     begin_without_a_quorum(&two, own, ts_proxy_url(start_relay(ts_server_port(own), 10)));
     ts_ok(own, "FLUSHALL");
     assert_true(ts_wait_present(own, CANARY, SOON));
-    ts_sleep_ms(500); /* The prompt comes half a second into the grace period. */
     make_room_and_expect_no_event(&two);
 }
 
