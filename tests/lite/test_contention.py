@@ -11,7 +11,10 @@ from fixtures import (
     BUILD,
     BUSY,
     EDITION,
+    KEY,
+    NO_QUORUM,
     NODE,
+    OK,
     QUEUE,
     QUORUM,
     STRICT,
@@ -25,7 +28,7 @@ from fixtures import (
     servers,
     until,
 )
-from runner import case, case_with, main
+from runner import case, case_with, lite_only, main
 
 
 @case_with([1], [3])
@@ -70,6 +73,52 @@ def looping_client_leaves_turns_to_a_distant_waiter():
     clients[1]("contend 1 60000 1 50")
     await_turns(clients, 15)
     check_claims(clients)
+
+
+SPLITS = "the full edition decides on a refusal before all votes are in"
+
+
+def plant_rival(node, number):
+    node("SET", KEY, f"{number:020x}1ea5ed016002")
+
+
+@case
+@lite_only(SPLITS)
+def try_locks_in_three_zones_are_never_all_busy():
+    nodes = servers(3)
+    clients = [Client([Proxy(node, 0 if node is near else 0.004) for node in nodes]) for near in nodes]
+    for client in clients:
+        await_connections(client, nodes)
+    winners = 0
+    for number in range(15):
+        for client in clients:
+            client.send(f"acquire job-{number} 600000 0")
+        statuses = [client.expect(OK, BUSY, NO_QUORUM).status for client in clients]
+        assert statuses.count(OK) <= 1 and statuses != [BUSY] * 3, statuses
+        if OK in statuses:
+            winners += 1
+            clients[statuses.index(OK)]("release")
+    assert winners > 7
+
+
+@case
+@lite_only(SPLITS)
+def split_that_lasts_is_an_error():
+    nodes = servers(3)
+    plant_rival(nodes[0], 1)
+    plant_rival(nodes[1], 2)
+    assert "split" in Client(nodes)("acquire job 60000 0", NO_QUORUM).error
+    assert 1 < nodes[2].calls("set") <= 7
+
+
+@case
+@lite_only(SPLITS)
+def holder_is_busy_at_the_first_attempt():
+    nodes = servers(3)
+    plant_rival(nodes[0], 1)
+    plant_rival(nodes[1], 1)
+    Client(nodes)("acquire job 60000 0", BUSY)
+    assert nodes[0].calls("set") == 2  # the rival's, and ours
 
 
 @case
