@@ -18,7 +18,7 @@ extern "C" {
  *
  * It lets the storage refuse the late write of a holder that was paused beyond its lease (M. Kleppmann, "How to do distributed
  * locking", 2016). A writer presents it before its first read, and with every write. In the same atomic step, the storage must
- * refuse 0, a lower token than it has seen, and an equal one from another holder. docs/fencing.md has recipes. Since 0.1. */
+ * refuse 0, a lower token than it has seen, and an equal one from another holder. docs/fencing.md has recipes. */
 RL_API int64_t rl_lock_fence(const rl_lock *lock);
 
 /* ---- The designated server -------------------------------------------------------------------------------------------------------
@@ -76,7 +76,7 @@ RL_API int64_t rl_lock_fence(const rl_lock *lock);
  *   RL_E_INVALID     NULL, a key or value out of range, a reserved key, a lock without a fence, a read lock, a store of several URLs.
  *   RL_E_NO_MEMORY   RL_E_FORKED
  * Blocks for at most node_timeout_ms, or twice that after another store's write. Each round trip for the eviction policy may take as
- * long again. Thread-safe as to store; one thread per handle at a time. Since 0.1. */
+ * long again. Thread-safe as to store; one thread per handle at a time. */
 RL_API RL_CHECK int rl_fenced_begin(rl_client *store, const void *key, size_t key_len, const rl_lock *lock, rl_report *report);
 RL_API RL_CHECK int rl_fenced_set(rl_client *store, const void *key, size_t key_len, const rl_lock *lock, const void *value,
                                   size_t value_len, rl_report *report);

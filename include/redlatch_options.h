@@ -24,7 +24,7 @@ enum rl_fence {
 
 /* How rediss:// URLs are to be secured; NULL in the options, like 0 and NULL in each field, means the default: the certificate must come
  * from an authority that this system trusts, be valid now, and be for the URL's host (a DNS name or address among its subject's
- * alternative names). Set size, and zero the rest: rl_tls tls = {.size = sizeof tls, .ca_file = "/etc/redis/ca.crt"}. Since 0.2. */
+ * alternative names). Set size, and zero the rest: rl_tls tls = {.size = sizeof tls, .ca_file = "/etc/redis/ca.crt"}. */
 enum rl_tls_verify {
     RL_TLS_VERIFY_FULL = 0,
     RL_TLS_VERIFY_CHAIN = 1, /* for any host: whoever has a certificate of that authority may pose as the server */
@@ -68,7 +68,7 @@ enum rl_trust {
     RL_TRUST_CACHE = 4
 };
 
-/* Where a connect callback is to connect. It lives until the callback returns. Since 0.3. */
+/* Where a connect callback is to connect. It lives until the callback returns. */
 typedef struct rl_endpoint {
     size_t size;        /* growth rule as above, but written by the library */
     size_t node;        /* the URL's index in the list, from 0 */
@@ -92,7 +92,7 @@ typedef struct rl_endpoint {
  * With Sentinel or Cluster, the library checks a discovered host's address only after the callback returns. That is too late for a password
  * that the callback sends.
  *
- * Returns a connected stream socket, or a negative errno, which appears in the report. Since 0.3. */
+ * Returns a connected stream socket, or a negative errno, which appears in the report. */
 typedef int rl_connect_cb(const rl_endpoint *to, void *connect_data);
 
 /* How a client behaves. Fill it with rl_options_init, then change what you need. All clients of a lock must agree on the servers
@@ -120,51 +120,50 @@ typedef struct rl_options {
                                    up, and its rl_client_check fails */
     uint32_t renew_batch;    /* 0 = 64; 1 .. 64; at most so many locks are renewed by one script call. If a server or proxy accepts
                              only one key a call (CROSSSLOT), the client notices it and uses 1 */
-    uint32_t queue;          /* enum rl_queue. Since 0.2 */
+    uint32_t queue;          /* enum rl_queue */
     int64_t path_timeout_ms; /* 1000 (also for 0); .. 600000; a TCP connection is closed if the server's system does not
-                                acknowledge what was sent for so long. Must be longer than any round trip.
-                                Since 0.2 */
+                                acknowledge what was sent for so long. Must be longer than any round trip. */
     int64_t reserve_ms;      /* 0 = the longer of 1000 and 4 * node_timeout_ms; 10 .. 600000; a released lock is kept for the next
-                                waiter for so long: a paused one holds up the others for no longer. Since 0.2 */
-    int64_t check_ms;        /* 0 = 5000; 20 .. 600000; a waiter looks by itself this often, in case nobody wakes it. Since 0.2 */
+                                waiter for so long: a paused one holds up the others for no longer */
+    int64_t check_ms;        /* 0 = 5000; 20 .. 600000; a waiter looks by itself this often, in case nobody wakes it */
     int64_t
         lock_delay_ms; /* 0 .. RL_MAX_TTL_MS; after its holder lost it or died, a lock stays closed for this much longer, so that
                                 the holder's last writes can arrive. A release opens it at once. It counts
-                                towards max_ttl_ms. Since 0.2 */
-    const rl_tls *tls; /* NULL; for rediss:// URLs. Its files are read by the call that makes the client. Since 0.2 */
-    uint32_t trust;    /* enum rl_trust; the same in all clients of a prefix. Since 0.2 */
+                                towards max_ttl_ms */
+    const rl_tls *tls; /* NULL; for rediss:// URLs. Its files are read by the call that makes the client */
+    uint32_t trust;    /* enum rl_trust; the same in all clients of a prefix */
     uint32_t proxy;    /* 1 = the URLs lead to a proxy like twemproxy, which ends the connection at commands without a key: none is
                           sent but AUTH and SELECT. So waiters poll, and rl_client_check learns nothing of the servers. Trust sees
-                          a server that is empty, but no older snapshot, eviction, replica or step of a clock. Since 0.2 */
+                          a server that is empty, but no older snapshot, eviction, replica or step of a clock */
     /* The longest ttl, with its lock delay, that any client of the prefix asks for. A grace period lasts this long, and a longer
      * request is refused, so use renewal for long work. 0 (default) is RL_DEFAULT_MAX_TTL_MS, but no limit where these options or the
      * request say RL_TRUST_ALL. Raise it in every client before any of them uses a longer ttl. Lower it only when no client
-     * has a longer lease, not even by default. Since 0.2. */
+     * has a longer lease, not even by default. */
     int64_t max_ttl_ms;
     const char *
         groups; /* NULL; kinds of locks that are to be counted apart (redlatch_stats.h): "orders,mail"; at most 16 names of letters,
-                           digits, '-', '_' and '.', up to 32 each. Copied. Since 0.2 */
-    void *connect_data;     /* passed to connect and connect_free. Since 0.3 */
-    rl_connect_cb *connect; /* NULL: the library looks up names and connects. Since 0.3 */
+                           digits, '-', '_' and '.', up to 32 each. Copied */
+    void *connect_data;     /* passed to connect and connect_free */
+    rl_connect_cb *connect; /* NULL: the library looks up names and connects */
     /* NULL, or called once, when the client is freed and no connect callback is running. Freeing a client does not wait for a callback, so
-     * this may run later, on the callback's thread. It must not call the library. Not called if making the client failed. Since 0.3. */
+     * this may run later, on the callback's thread. It must not call the library. Not called if making the client failed. */
     void (*connect_free)(void *connect_data);
     /* 0 (default) = a URL's query may weaken RL_TLS_VERIFY_FULL; otherwise such a query is ignored. `verify = full` in a config file sets
-     * this. Since 0.3. */
+     * this. */
     uint32_t require_verify;
     uint32_t reserved2; /* 0 */
     /* For NAT and tunnels: "10.0.0.1:6379=gateway:7001,10.0.0.2:6379=gateway:7002" connects to the right address wherever a Sentinel or
      * Cluster URL, or one of its servers, names the left one. NULL (default) maps nothing. At most 512 entries, with no address twice on
-     * one side. A target is trusted like a host of the URL. Copied. Since 0.4. */
+     * one side. A target is trusted like a host of the URL. Copied. */
     const char *address_map;
     /* How long a name's fencing counter stays on a server after its last use, counted from when that server's clock has reached the
      * counter. A short time saves memory, but tokens can fall if a clock steps back by more, or a server whose clock is further behind
-     * takes over. 0 (default) is a day. At most RL_MAX_TTL_MS; a counter always stays for at least twice the ttl. Since 0.8. */
+     * takes over. 0 (default) is a day. At most RL_MAX_TTL_MS; a counter always stays for at least twice the ttl. */
     int64_t fence_retention_ms;
 } rl_options;
 
 /* Writes the defaults into exactly `size` bytes at the pointer (a size of 0, or a NULL pointer, writes nothing). Call the macros:
- * they pass the sizeof of the header you compile with. Thread-safe. Since 0.1. */
+ * they pass the sizeof of the header you compile with. Thread-safe. */
 RL_API void rl_options_init_sized(rl_options *options, size_t size);
 #define rl_options_init(options) rl_options_init_sized((options), sizeof *(options))
 

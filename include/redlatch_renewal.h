@@ -40,14 +40,14 @@ enum rl_event_kind {
         1, /* renewal is failing, so start nothing new; the lock is still held, for remaining_ms unless it recovers */
     RL_EVENT_RECOVERED = 2, /* it was renewed after all */
     RL_EVENT_LOST = 3,      /* stop working. Exactly once, and the last event of a lock */
-    RL_EVENT_WAITING = 4    /* a blocking call has not got the lock yet, and goes on waiting for it; lock is NULL. Since 0.2 */
+    RL_EVENT_WAITING = 4    /* a blocking call has not got the lock yet, and goes on waiting for it; lock is NULL */
 };
 typedef struct rl_event {
     size_t size;          /* growth rule as below, but written by the library */
     int64_t remaining_ms; /* as rl_lock_remaining_ms at this moment */
     int32_t kind;         /* enum rl_event_kind */
     int32_t reason;       /* enum rl_lost_reason: of the loss; in jeopardy, of the loss that threatens */
-    /* Of RL_EVENT_WAITING. Since 0.2. Until the first attempt has ended, status is RL_E_NO_QUORUM, and
+    /* Of RL_EVENT_WAITING. Until the first attempt has ended, status is RL_E_NO_QUORUM, and
      * the report has RL_NODE_PENDING for each server whose answer is awaited. But a call that has lined up behind another of its client
      * is told RL_BUSY, even before a holder is known. A grace period and a split vote are RL_BUSY here too, since they are no outage. */
     const rl_report *report; /* what the servers said last, and who holds the lock; until the callback returns */
@@ -61,13 +61,13 @@ typedef void rl_event_cb(rl_lock *lock, const rl_event *event, void *event_data)
  * A late call still counts if the lease has not ended.
  *
  * Returns RL_OK; RL_LOST (the lock is lost: stop working); RL_E_INVALID (NULL, or touch_within_ms was 0 for both the lock and this
- * handle); RL_E_FORKED. Any thread while the handle lives. Since 0.1. */
+ * handle); RL_E_FORKED. Any thread while the handle lives. */
 RL_API int rl_lock_touch(rl_lock *lock);
 
 /* Stops renewal: you hold the lock until its lease ends, or longer if you call rl_extend. A renewal that has begun may still make the lease
  * longer. No I/O.
  *
- * Returns RL_OK, also if there was no renewal; RL_E_INVALID (NULL); RL_E_FORKED. One thread per handle at a time. Since 0.1. */
+ * Returns RL_OK, also if there was no renewal; RL_E_INVALID (NULL); RL_E_FORKED. One thread per handle at a time. */
 RL_API int rl_lock_stop_renewing(rl_lock *lock);
 
 /* Waits until the lock is lost, at most timeout_ms (RL_FOREVER; 0 = only look). Renewed or not: rl_extend by another thread counts.
@@ -76,7 +76,7 @@ RL_API int rl_lock_stop_renewing(rl_lock *lock);
  * Returns RL_LOST (see rl_lock_lost_reason); RL_OK: no loss within timeout_ms; RL_CANCELED: another thread released or freed the
  * handle meanwhile; RL_E_NO_MEMORY (or no descriptor); RL_E_INVALID (NULL, timeout_ms < -1, a handle of an rl_async); RL_E_CLOSED;
  * RL_E_FORKED. Up to 255 threads may wait while another works. The end of the handle wakes them. As with every call on a handle, none may
- * begin after that: if a thread calls this in a loop, end the thread first. Since 0.1. */
+ * begin after that: if a thread calls this in a loop, end the thread first. */
 RL_API int rl_lock_wait_lost(rl_lock *lock, int64_t timeout_ms);
 
 /* A descriptor that becomes readable when the lock is lost, released or freed, for poll, epoll or an event loop. Once it is readable, the release
@@ -84,12 +84,11 @@ RL_API int rl_lock_wait_lost(rl_lock *lock, int64_t timeout_ms);
  * for it before the handle ends. An imported lock is not watched at first: see rl_lock_wait_lost.
  *
  * Returns the descriptor; RL_E_NO_MEMORY (or no descriptor); RL_E_INVALID (NULL, a handle of an rl_async); RL_E_CLOSED; RL_E_FORKED. Any
- * thread while the handle lives. Since 0.1. */
+ * thread while the handle lives. */
 RL_API RL_CHECK int rl_lock_lost_fd(rl_lock *lock);
 
 /* Why the lock was lost: enum rl_lost_reason; RL_LOST_NOT while it is held, for an imported one that is not watched yet (see
- * rl_lock_wait_lost), and for NULL or in a child after fork(). Any thread while the handle lives (on a loop: only its thread).
- * Since 0.1. */
+ * rl_lock_wait_lost), and for NULL or in a child after fork(). Any thread while the handle lives (on a loop: only its thread). */
 RL_API int rl_lock_lost_reason(rl_lock *lock);
 
 /* ---- After a data loss -----------------------------------------------------------------------------------------------------------

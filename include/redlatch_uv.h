@@ -22,7 +22,7 @@ static inline void rli_uv_ready(uv_poll_t *handle, int status, int events)
  * handle: initialized by this call, which also takes its `data` field.
  *
  * Returns 0, or a libuv error code, after which the handle needs no uv_close: UV_EINVAL for a client without a descriptor,
- * UV_EEXIST if the loop already runs this client. Since 0.3. */
+ * UV_EEXIST if the loop already runs this client. */
 static inline int rl_uv_start(uv_loop_t *loop, uv_poll_t *handle, rl_async *async)
 {
     int fd = rl_async_fd(async);
