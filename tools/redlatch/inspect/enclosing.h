@@ -2,8 +2,8 @@
 /* enclosing.h - tells a nested command which locks the enclosing ones hold.
  *
  * REDLATCH_HELD has an entry "<digits>:<fencing token>:<ttl in ms>:<holder id>:<keeper's id>" for each run, separated by spaces. The
- * digits are the first eight of the token, so the rest stays hard to guess. A missing field is unknown, since an enclosing run of
- * version 1 writes only three. The environment outlives a run, so a lock does not count once all its keepers have ended.
+ * digits are the first eight of the token, so the rest stays hard to guess. A missing field is unknown. The environment outlives
+ * a run, so a lock does not count once all its keepers have ended.
  *
  * REDLATCH_HOLDERS has an entry "<holder id>:<escaped name>" for each, which is what deadlock detection needs.
  *
