@@ -145,9 +145,25 @@ static void a_reentered_run_stops_the_work_of_its_crash(void **state)
                   "137\n0\n");
 }
 
+/* The report takes longer than the 0.2 s that a stop leaves. */
+static void a_crash_leaves_time_for_its_report(void **state)
+{
+    (void)state;
+    script_prints("$TOOL run -q report sh -c '(sleep 0.4; : >written) & exit 139'; echo $? $(ls written)", "139 written\n");
+}
+
+static void the_wait_for_a_report_is_no_time_out(void **state)
+{
+    (void)state;
+    script_prints(
+        "for how in '' --leftover=wait; do $TOOL run -q $how --max-time 4s limited sh -c './work & exit 139'; echo $?; done",
+        "139\n124\n");
+}
+
 TOOL_MAIN(3, "leftovers", ts_test(background_work_keeps_the_lock), ts_test(work_that_becomes_a_daemon_is_left),
           ts_test(a_stop_ends_the_background_work), ts_test(leave_releases_at_once), ts_test(a_reentered_run_leaves_the_waiting),
           ts_test(a_reentered_run_in_another_session_waits), ts_test(a_leader_stops_what_is_left),
           ts_test(a_daemon_that_has_reentered_keeps_the_lock), ts_test(an_ended_run_encloses_nothing),
           ts_test(nor_does_one_that_is_setting_its_hold), ts_test(a_crash_stops_the_work_but_no_daemon),
-          ts_test(other_failures_keep_their_work), ts_test(a_reentered_run_stops_the_work_of_its_crash))
+          ts_test(other_failures_keep_their_work), ts_test(a_reentered_run_stops_the_work_of_its_crash),
+          ts_test(a_crash_leaves_time_for_its_report), ts_test(the_wait_for_a_report_is_no_time_out))
