@@ -46,7 +46,7 @@ int main(int argc, char **argv)
 
     rl_lock *lock;
     rc = rl_acquire(client, name, TTL_MS, WAIT_MS, &lock);
-    if (rc) { /* RL_BUSY is an ordinary outcome: somebody else does the work. Everything below 0 is a failure. */
+    if (rc) { /* RL_BUSY is an ordinary outcome: somebody else has the lock. Everything below 0 is a failure. */
         fprintf(stderr, "could not acquire %s: %s\n", name, rl_last_error());
         rl_client_free(client);
         return EXIT_FAILURE;

@@ -7,7 +7,7 @@
 
 /* ---- The code under test ----------------------------------------------------------------------------------------------------- */
 
-enum outcome { BILLED, TRY_LATER, NEEDS_REVIEW, OUTAGE };
+enum outcome { BILLED, TRY_LATER, NEEDS_REVIEW, OUTAGE }; /* A grace period counts as an outage. */
 
 static enum outcome bill(rl_client *client, const char *invoice, void (*charge)(void *), void *account)
 {
