@@ -852,6 +852,7 @@ static bool is_paused(void)
  * whose port the test cannot choose. */
 static struct tool start_recipe(const char *page, const char *text, const ts_server *own)
 {
+    static const char config_flag[] = "--config maintenance";
     static char script[2048];
     const char *url = has_subcommand_acls() ? maintenance_url() : d->url, *line = documented(page, text);
     int timeout_s = has_subcommand_acls() ? 5 : 2; /* Two timeouts of 5 s would hide the pause of a Redis 6 cluster. */
@@ -859,6 +860,9 @@ static struct tool start_recipe(const char *page, const char *text, const ts_ser
     snprintf(script, sizeof script, "export REDLATCH_URLS='%s'; exec %.*s%s --node-timeout %ds", url,
              (int)(strstr(line, "--from") ? strstr(line, "--from") - line + 7 : (long)strcspn(line, "#")), line,
              strstr(line, "--from") ? address_of(own) : "", timeout_s);
+    char *config = strstr(script, config_flag);
+    if (config) /* REDLATCH_URLS takes the place of that file. */
+        memset(config, ' ', strlen(config_flag));
     return start_program("sh", "-c", script);
 }
 
@@ -887,14 +891,14 @@ static void recipe_for_sentinel(void **state)
 {
     (void)state;
     sentinel(.replicas = 2, .password = "data", .sentinel_password = "watch");
-    upgrade_by_recipe(DOCS "/failover.md", "redlatch handover  ");
+    upgrade_by_recipe(DOCS "/failover.md", "redlatch handover --config maintenance  ");
 }
 
 static void recipe_for_a_cluster(void **state)
 {
     (void)state;
     cluster(.replicas = 1, .password = "data");
-    upgrade_by_recipe(DOCS "/failover.md", "redlatch handover --from 10.");
+    upgrade_by_recipe(DOCS "/failover.md", "redlatch handover --config maintenance --from 10.");
 }
 
 static void recipe_for_kubernetes(void **state)
