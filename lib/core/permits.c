@@ -17,6 +17,7 @@ void rli_permits_choose(struct rli_permits *permits, uint64_t start)
     if (!permits->next)
         permits->known = permits->refusals = 0;
     permits->current = (uint16_t)(permits->next ? permits->next - 1U : start % permits->count);
+    permits->taken_on = 0;
     permits->refused = permits->at_once = false;
 }
 
@@ -34,6 +35,7 @@ void rli_permits_note_refusal(struct rli_permits *permits, uint32_t node, const 
     for (size_t i = 0; i < words; i++)
         permits->taken[node * words + i] = i < refusal->taken_words ? (uint32_t)refusal->taken[i] : beyond;
     permits->known |= rli_bit(node);
+    permits->taken_on |= refusal->taken_words ? rli_bit(node) : 0;
     permits->refused = true;
 }
 

@@ -11,6 +11,7 @@
 struct rli_permits {
     uint32_t *taken;   /* the latest bitmap of each server; the caller provides rli_permits_size bytes before the first refusal */
     uint32_t known;    /* the servers whose bitmaps are of this search */
+    uint32_t taken_on; /* the servers that have refused this attempt only because its permit was taken */
     uint16_t count;    /* set before RLI_START; 0: the lock is no permit */
     uint16_t current;  /* of this attempt */
     uint16_t reserved; /* for our entry, as far as we were told */

@@ -62,6 +62,31 @@ RLI_COLD char *rli_escape(const char *text, size_t length, const struct rli_url 
     return copy_of(out, (size_t)(to - out));
 }
 
+/* Copies the bytes to *at, and moves that past them. */
+static const void *append(char **at, const void *bytes, size_t size)
+{
+    const void *copy = bytes ? memcpy(*at, bytes, size) : NULL;
+
+    *at += size;
+    return copy;
+}
+
+struct rli_answer *rli_answer_copy(const struct rli_answer *answer)
+{
+    size_t taken_size = answer->taken_words * sizeof *answer->taken;
+    struct rli_answer *copy = rli_calloc(sizeof *copy + taken_size + answer->text_len + answer->holder_len + 1);
+
+    if (!copy)
+        return NULL;
+    char *at = (char *)(copy + 1);
+
+    *copy = *answer;
+    copy->taken = append(&at, answer->taken, taken_size);
+    copy->text = append(&at, answer->text, answer->text_len);
+    copy->holder = append(&at, answer->holder, answer->holder_len);
+    return copy;
+}
+
 void rli_result_clear(struct rli_result *result, int outcome)
 {
     if (result->text || result->holder) {
