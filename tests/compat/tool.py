@@ -260,10 +260,10 @@ def tcp_urls_and_bash(old, new):
 
 
 def user_in_the_query(old, new):
-    """The last password only looks like a query."""
+    """The last password would look like a query without its escape."""
     with vouched(old, OnTcp(epoch=0)) as servers:
         servers.command("ACL", "SETUSER", "me@corp", "on", ">secret", ">a?user=b", "~*", "&*", "+@all")
-        for form in (":secret@{}?user=me%40corp", "{}?user=me%40corp&password=secret&pool_size=3", "me@corp:a?user=b@{}"):
+        for form in (":secret@{}?user=me%40corp", "{}?user=me%40corp&password=secret&pool_size=3", "me@corp:a%3Fuser=b@{}"):
             env = {"REDLATCH_URLS": "redis://" + form.format(f"127.0.0.1:{servers.port}")}
             for version in (old, new):
                 done = version.tool(servers, "run", "job", "true", env=env)
