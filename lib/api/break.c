@@ -12,6 +12,7 @@ struct token_search {
     uint64_t id;
     bool has_list;                   /* a node has readers or permits, of which an inspection shows only one */
     uint32_t foreign;                /* the nodes on which the id is that of another library's value */
+    uint32_t voteless;               /* the nodes that show another holder, but may have missed this one (R11) */
     char token[RLI_RESULT_TEXT / 2]; /* "" until it is found */
 };
 
@@ -25,7 +26,11 @@ static bool find_token(const struct rli_query *query, uint32_t node, const struc
     size_t id_len = (size_t)snprintf(id, sizeof id, "%016" PRIx64 " ", search->id);
     const char *at = text.length ? memmem(text.text, text.length, id, id_len) : NULL;
 
-    search->has_list |= answer->holder && text.length && *text.text == '*';
+    bool is_list = answer->holder && text.length && *text.text == '*';
+
+    search->has_list |= is_list;
+    if (!at && !is_list && answer->voteless)
+        search->voteless |= rli_bit(node);
     if (!at)
         return true;
     const char *token = at + id_len, *end = text.text + text.length, *line_end = memchr(token, '\n', (size_t)(end - token));
@@ -43,7 +48,7 @@ static int judge_search(const struct rli_query *query)
 {
     const struct token_search *search = query->result;
     const struct rli_ballot *ballot = &query->ballot;
-    uint32_t answered = ballot->yes | ballot->other | ballot->absent;
+    uint32_t answered = (ballot->yes | ballot->other | ballot->absent) & ~search->voteless;
 
     if (*search->token)
         return RL_OK;
@@ -76,6 +81,8 @@ static int search_token(rl_client *client, const void *name, size_t name_len, st
         /* Holders are listed by id, so this page begins with ours. */
         status = run_search(client, rli_op_new_holders(engine, name, name_len, search->id - 1, NULL), search, NULL);
     }
+    if (status == RL_E_NO_QUORUM && search->voteless)
+        rli_cause_text("a server without a vote shows another holder, but may have missed this one");
     if (status == RL_LOST)
         rli_cause_text("the name has no such holder");
     return status == RL_E_INVALID ? rli_invalid("another library holds the lock") : status;

@@ -21,6 +21,7 @@ struct rli_view {
     uint64_t holder[RL_MAX_NODES];     /* by node; 0 = nobody, or no answer */
     rli_instant free_at[RL_MAX_NODES]; /* when its key surely still lives; RLI_GONE where none is known */
     uint32_t vacant;                   /* nodes on which nobody holds the lock */
+    uint32_t voteless;                 /* nodes that show a holder, but may have missed another (R11) */
     uint64_t leader;                   /* on a quorum of nodes; 0 = not known */
     char label[RL_MAX_LABEL + 1];      /* of the leader */
     struct rli_record record;          /* the latest, whoever wrote it */
