@@ -108,15 +108,17 @@ static void contend_once(struct pair *pair, rl_client *client)
         pair->new_lock_ms = ts_now_ms();
         rl_lock_free(lock);
     }
+    rl_report *report = new_report();
     for (int i = 0; i < NAMES && pair->phase != OVER; i++) {
-        int rc = pair->won[i].from_ms != 0 ? RL_BUSY : rl_acquire(client, pair->names[i], pair->ttl_ms, 0, &lock);
+        int rc = pair->won[i].from_ms != 0 ? RL_BUSY : take(client, pair->names[i], pair->ttl_ms, 0, report, &lock);
         if (rc == RL_OK) {
             record(&pair->won[i], lock);
             rl_lock_free(lock);
-        } else if (rc != RL_BUSY) {
-            return;
+        } else if (rc != RL_BUSY && (rl_report_count(report) == 0 || said(report, 0).outcome != RL_NODE_GRACE)) {
+            break;
         }
     }
+    rl_report_free(report);
 }
 
 static int run_contender(int out, void *arg)
