@@ -19,9 +19,10 @@ extern "C" {
  *     unix://[[user]:password@]/path[?query]
  *     redis+sentinel://[[user]:password@]hosts/service[/db][?query]
  *     redis+cluster://[[user]:password@]hosts[/db][?query]
- * For TLS, write rediss instead of redis; a build without TLS answers RL_E_UNSUPPORTED. A scheme
- * may be in any letter case, and valkey may replace redis in it. tcp:// means redis://, and
- * redis+unix:// and redis+socket:// mean unix://.
+ * In these, rediss instead of redis means TLS, which a build without it refuses with
+ * RL_E_UNSUPPORTED. valkey and valkeys may replace redis and rediss. tcp:// means redis://, and
+ * redis+unix://, valkey+unix:// and redis+socket:// mean unix://. The letter case of a scheme does
+ * not matter.
  *
  * The default port is 6379, or 26379 for a Sentinel, and the default db is 0. A host name consists
  * of letters, digits, '-', '_' and '.'. An IPv6 address, and nothing else, stands in brackets, a
@@ -66,7 +67,7 @@ extern "C" {
  * Unlike RL_TRUST_ALL in the options, trust=all keeps the default of max_ttl_ms. */
 
 enum { RL_MAX_PASSWORD = 65536 }; /* the most bytes of a user name or password */
-enum { RL_MAX_INPUT = 1048576 };  /* Any valid list of URLs fits a buffer of this size. */
+enum { RL_MAX_INPUT = 1048576 };  /* a list of URLs is shorter, so it fits a buffer of this size */
 
 /* What to think of a server that may have lost its data, and so would grant held locks again. */
 enum rl_trust {

@@ -116,7 +116,9 @@ RL_API int rl_lock_touch(rl_lock *lock);
  * Returns
  *   RL_OK         The lock is not renewed any more, or never was.
  *   RL_E_INVALID  The lock is NULL, or has other handles ("Owners" in redlatch_request.h).
- *   RL_E_FORKED   See enum rl_status. */
+ *   RL_E_FORKED   See enum rl_status.
+ *
+ * One thread may use the handle at a time. */
 RL_API int rl_lock_stop_renewing(rl_lock *lock);
 
 /* Waits until the lock is lost. It need not be a renewed lock, and an rl_extend by another thread
@@ -156,7 +158,8 @@ RL_API RL_CHECK int rl_lock_lost_fd(rl_lock *lock);
 /* Tells why the lock was lost.
  *
  * Returns an enum rl_lost_reason. That is RL_LOST_NOT while the lock is held, for NULL, and in a
- * child after fork(). So it is for an imported lock that is not watched yet (rl_lock_wait_lost).
+ * child after fork(). The same goes for an imported lock that is not watched yet (see
+ * rl_lock_wait_lost).
  *
  * Any thread may call this while the handle lives, but for an rl_async only the loop's thread. */
 RL_API int rl_lock_lost_reason(rl_lock *lock);
