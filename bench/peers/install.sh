@@ -17,8 +17,8 @@ here=$PWD/bench/peers
 out=$PWD/build/peers
 mkdir -p "$out"
 
-npm_packages=(ioredis@5.11.1 redis-semaphore@5.8.0)
-pip_packages=(redis==8.1.0 python-redis-lock==4.0.1)
+npm_packages=(ioredis@6.2.0 redis-semaphore@6.0.0)
+pip_packages=(redis==8.2.1 python-redis-lock==4.0.1)
 
 # part NAME COMMAND...: runs it in a process of its own with its output in a log; the last line of a failure is the reason.
 part() {
@@ -51,12 +51,14 @@ build_c() {
 
 build_node() {
     need node npm
+    node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' || { echo 'Node.js 26 is needed'; return 1; }
     mkdir -p "$out/npm"
     npm install --prefix "$out/npm" --no-audit --no-fund --no-package-lock --ignore-scripts "${npm_packages[@]}"
 }
 
 build_python() {
     need python3
+    python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' || { echo 'Python 3.15 is needed'; return 1; }
     rm -rf "$out/pip"
     python3 -m pip install --no-input --disable-pip-version-check --target "$out/pip" "${pip_packages[@]}"
 }
@@ -74,7 +76,7 @@ build_go() {
 build_java() {
     need java javac mvn
     mvn -q -B -f "$here/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$out/java"
-    javac -d "$out/java" -cp "$out/java/*" "$here"/java/*.java
+    javac --release 25 -d "$out/java" -cp "$out/java/*" "$here"/java/*.java
 }
 
 # In a copy, since cargo writes its lock file beside the manifest.
@@ -95,7 +97,7 @@ build_redispp_worker() {
     mkdir -p "$out/redispp"
     pkg-config --modversion redis++ >"$out/redispp/version"
     gcc -O2 -D_GNU_SOURCE -c -o "$out/redispp/worker.o" "$here/worker.c"
-    g++ -O2 -std=c++17 -o "$out/redispp/worker" "$here/redispp.cpp" "$out/redispp/worker.o" "${flags[@]}" -pthread \
+    g++ -O2 -std=c++23 -o "$out/redispp/worker" "$here/redispp.cpp" "$out/redispp/worker.o" "${flags[@]}" -pthread \
         -Wl,-rpath,"$(pkg-config --variable=libdir redis++)"
 }
 

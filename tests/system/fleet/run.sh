@@ -22,8 +22,8 @@ cache=$(mkdir -p "$2/redlatch-fleet" && realpath "$2/redlatch-fleet") || exit 2
 seconds=${FLEET_SECONDS:-4}
 key=fleet:invoice-42
 
-npm_packages=(redlock@5.0.0-beta.2 redlock4@npm:redlock@4.2.0 ioredis@5.11.1)
-pip_packages=(redis==8.1.0)
+npm_packages=(redlock@5.0.0-beta.2 redlock4@npm:redlock@4.2.0 ioredis@6.2.0)
+pip_packages=(redis==8.2.1)
 
 # shellcheck source=servers.sh
 . "$here/servers.sh"
