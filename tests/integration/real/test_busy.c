@@ -154,16 +154,14 @@ static void waiters_of_one_client_take_no_grace_period_for_a_holder(void **state
     close_host(host);
 }
 
-/* The host has not noticed the flush, and neither had the rival whose grants are void. With two servers, a lock needs both. */
+/* The host has not noticed the flush, and neither had the rival whose grant is void. */
 static void right_after_flush(enum api api, enum kind kind)
 {
-    struct host host = open_host(api, urls_of(P1, P2), RL_QUEUE_OFF);
+    struct host host = open_host(api, ts_server_url(P1), RL_QUEUE_DEFAULT);
 
     expect(host, kind, "first", 0, RL_OK, "");
-    for (int i = 0; i < 2; i++) {
-        ts_flush(p.at[i]);
-        hold(p.at[i], "rl:job", LONG);
-    }
+    ts_flush(P1);
+    hold(P1, "rl:job", LONG);
     expect(host, kind, "job", 0, RL_E_NO_QUORUM, "grace period");
     close_host(host);
 }
