@@ -48,8 +48,8 @@ RL_API int64_t rl_lock_fence(const rl_lock *lock);
  * docs/fencing.md describes.
  *
  * While the designated server is down, held locks can still be extended, but an acquisition of a
- * free lock gives RL_E_NO_QUORUM. Such a failing attempt appears briefly as a holder, also to
- * rivals (rl_acquire_with), or as a leader with term 0. */
+ * free lock gives RL_E_NO_QUORUM. Such a failing attempt appears briefly as a holder, or as a
+ * leader with term 0, so a rival can get RL_BUSY instead. */
 
 /* Checks a fencing token and writes a Redis key in one step. All writers of the key must use these
  * calls. For other stores, see docs/fencing.md.

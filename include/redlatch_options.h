@@ -46,7 +46,7 @@ extern "C" {
  *
  * A query may have these parameters:
  *     db, database, virtual_host             select the database
- *     user or username, password             log in
+ *     user or username, password             log in; write '@' as %40 here
  *     sentinel_username, sentinel_password   log in to the Sentinels
  *     sentinel_tls=true or false             for Sentinels that differ from the data servers
  *     sentinels=N                            the number of Sentinels
@@ -230,9 +230,10 @@ typedef struct rl_options {
      * 5. */
     int64_t retry_min_ms;
 
-    /* The longest such pause: up to 600,000, by default 200. Each pause is uniformly random, below
-     * a bound that doubles from 20 ms to this value, and never outlasts the holder's lease. While
-     * overloaded servers keep answering too late, the bound doubles further, up to 6,400. */
+    /* The longest such pause: retry_min_ms to 600,000, by default 200. Each pause is uniformly
+     * random, below a bound that doubles from 20 ms to this value. It is cut short when the
+     * holder's lease ends. While overloaded servers keep answering too late, the bound doubles
+     * further, up to 6,400. */
     int64_t retry_max_ms;
 
     /* A new lock with less time left than this gives RL_E_TOO_SLOW. It is from 1, the default, to
@@ -259,8 +260,8 @@ typedef struct rl_options {
      * rising tokens, but only while every server is up, and its rl_client_check fails. */
     uint32_t fence_node;
 
-    /* One script call renews up to this many locks: 1 to 64. The default, 0, means 64. It falls to
-     * 1 if a server or proxy refuses several keys in a call (CROSSSLOT). */
+    /* One script call renews up to this many locks: 1 to 64. The default, 0, means 64, or 1 with
+     * the option proxy. It falls to 1 if a server refuses several keys in a call (CROSSSLOT). */
     uint32_t renew_batch;
 
     /* Whether waiters queue or poll, as an enum rl_queue. By default they queue, unless the prefix
@@ -296,10 +297,10 @@ typedef struct rl_options {
      * lock can get two holders, and with RL_TRUST_ALL any lock that a server loses. */
     uint32_t trust;
 
-    /* Set this to 1 if the URLs lead to a proxy like twemproxy, which ends the connection at a
-     * command without a key, or to another server without INFO. The default is 0.
+    /* Set this to 1 if the URLs lead to a server without INFO, or to a proxy like twemproxy, which
+     * ends the connection at a command without a key. The default is 0.
      *
-     * The client then sends no such command but AUTH and SELECT. So waiters poll, and
+     * The client then sends no command without a key, except AUTH and SELECT. So waiters poll, and
      * rl_client_check learns nothing of the servers. Clients notice an empty server, but no older
      * snapshot, eviction, replica or clock step. The names of rl_acquire_all need a common {tag},
      * unless the prefix has one. */
@@ -327,14 +328,15 @@ typedef struct rl_options {
      * connects by itself. */
     rl_connect_cb *connect;
 
-    /* Frees connect_data, unless it is NULL, the default. It is called once, when the client is
-     * freed and no connect callback is running. Freeing a client does not wait for a callback, so
-     * this may run later, on the callback's thread. It must not call the library. It is not called
-     * if making the client fails. */
+    /* A function that frees connect_data, or NULL, the default. It is called once, when the client
+     * is freed and no connect callback is running. Freeing a client does not wait for a callback,
+     * so this may run later, on the callback's thread. It must not call the library. It is not
+     * called if making the client fails. */
     void (*connect_free)(void *connect_data);
 
     /* With 1, a URL's query that would weaken RL_TLS_VERIFY_FULL is ignored. The default is 0.
-     * `verify = full` in a config file sets this. */
+     * `verify = full` in a config file sets this, but a file whose own URLs have such a query is
+     * refused. */
     uint32_t require_verify;
 
     /* This must be 0. */

@@ -90,11 +90,11 @@ typedef struct rl_event {
  * rl_release, rl_release_after, rl_lock_free and rl_client_free wait until it has returned, and it
  * is not called after them. So while you call those, hold no mutex that it needs.
  *
- * While a call waits for the lock, it reports RL_EVENT_WAITING on its own thread. It does so at
- * once when an attempt fails for another reason than the one before. It does so again each time it
- * has looked, which is after check_ms or sooner, but at most once a second. event_interval_ms can
- * ask for more events. There the callback may make every call but rl_client_free. Keep it short,
- * since the lease may have begun meanwhile. */
+ * While a call waits for the lock, the callback gets RL_EVENT_WAITING on the caller's thread. That
+ * event comes at once when an attempt fails for another reason than the one before. It comes again
+ * each time the call has looked at the lock, which is after check_ms or sooner, but at most once a
+ * second. event_interval_ms can ask for more. During this event, the callback may make every call
+ * but rl_client_free. Keep it short, since the lease may have begun meanwhile. */
 typedef void rl_event_cb(rl_lock *lock, const rl_event *event, void *event_data);
 
 /* Tells the library that the worker does not hang, for a lock with touch_within_ms. A late call
