@@ -118,6 +118,8 @@ class Version:
         """The cheapest build that has the debug information for abidiff."""
         if not (self.build / "build.ninja").exists():
             common = ["--libdir=lib", "-Dtests=disabled", "-Devent=enabled", "-Doptimization=0"]
+            # Some linkers write RPATH instead of RUNPATH, and LD_LIBRARY_PATH could then give a tool no other version's library.
+            common.append("-Dc_link_args=-Wl,--enable-new-dtags")
             output("meson", "setup", self.build, self.source, f"--prefix={self.prefix}", *common, *options)
         shutil.rmtree(self.prefix, ignore_errors=True)
         output("meson", "install", "-C", self.build)
