@@ -15,6 +15,7 @@ from mixed import (
     HOUR_US,
     LOST,
     NAMES,
+    NO_QUORUM,
     ODD_NAMES,
     OK,
     PERMIT,
@@ -217,7 +218,7 @@ def check_canaries(old, new, servers, prefix="rl:"):
         expect(before, f"{what}: no canary was written")
         expect_equal(tries(new, "-n"), 75 if in_grace else 0, what)
         if type(servers) is Servers:
-            lite(new, servers, "turn", "job", expected=BUSY if in_grace else OK)
+            lite(new, servers, "turn", "job", expected=NO_QUORUM if in_grace else OK)
         expect(tries(new, "--max-ttl", "2s", "-t", "2s", "-w", "50s") in (0, 79), f"{what}: no lock after the grace period")
         after = servers.canaries()
         expect_equal({place: after.get(place) for place in before}, before, f"{what}: the canaries")

@@ -5,7 +5,7 @@ import itertools
 import types
 
 from harness import HERE, Servers, ask, eventually, expect, expect_equal, once, output, vouched
-from mixed import BUSY, HOUR_US, OK, contend, fence_of_a_turn, put_counters_ahead
+from mixed import BUSY, HOUR_US, OK, contend, fence_of_a_turn, grace_status, put_counters_ahead
 from programs import constants_keep_their_values
 
 
@@ -86,16 +86,18 @@ def canaries_after_evictions(old, new):
     for trust, replacer in (auto, "lite"), (strict, "full"):
         with Servers(1) as servers:
             evict_a_key(servers)
-            lite(old, servers, "turn", "job", expected=BUSY if old.since("2.0.0") or trust == strict else OK, env={"TRUST": trust})
+            env = {"TRUST": trust}
+            lite(old, servers, "turn", "job", expected=grace_status(old) if old.since("2.0.0") or trust == strict else OK, env=env)
             if replacer == "lite":
-                lite(new, servers, "turn", "job", expected=BUSY, env={"TRUST": trust})
+                lite(new, servers, "turn", "job", expected=grace_status(new), env=env)
             else:
-                expect_equal(new.client(servers.urls, "hold", "job", env={"TRUST": trust})[0], BUSY, "a new client")
+                expect_equal(new.client(servers.urls, "hold", "job", env=env)[0], grace_status(new), "a new client")
             stamped = servers.canaries()
             expect(all(canary.startswith("v1:e71c") for canary in stamped.values()), f"no stamp in {stamped}")
             for version in (old, new):
-                lite(version, servers, "turn", "job", expected=BUSY, env={"TRUST": trust})
-                expect_equal(version.client(servers.urls, "hold", "job", env={"TRUST": trust})[0], BUSY, f"{version.name} in grace")
+                lite(version, servers, "turn", "job", expected=grace_status(version), env=env)
+                status = version.client(servers.urls, "hold", "job", env=env)[0]
+                expect_equal(status, grace_status(version), f"{version.name} in grace")
             expect_equal(servers.canaries(), stamped, "the canary in its grace period")
 
             # These clients keep running, and would never get past a grace period if they kept replacing the canary.

@@ -3,7 +3,7 @@
 
 from harness import expect_equal
 from lite_edition import canaries_after_evictions
-from mixed import BUSY, NAMES, OK, canaries, cluster_canaries, contend, sentinel_canaries, with_one_server_and_three
+from mixed import BUSY, NAMES, OK, canaries, cluster_canaries, contend, grace_status, sentinel_canaries, with_one_server_and_three
 
 STRICT = {"TRUST": "3"}
 
@@ -17,7 +17,7 @@ def strict_clients_exclude_new_ones(old, new, servers):
         expect_equal(holder.client(servers.urls, "hold", "job", env=its_env)[0], OK, f"{holder.name} takes the lock")
         expect_equal(rival.client(servers.urls, "hold", "job", env=env)[0], BUSY, f"{rival.name} tries it")
         servers.command("FLUSHALL")
-        expect_equal(rival.client(servers.urls, "hold", "job", env=env)[0], BUSY, f"{rival.name} tries it after a flush")
+        expect_equal(rival.client(servers.urls, "hold", "job", env=env)[0], grace_status(rival), f"{rival.name} after a flush")
 
 
 CHECKS = [strict_clients_exclude_new_ones, canaries, sentinel_canaries, cluster_canaries, canaries_after_evictions]
