@@ -4,7 +4,10 @@
 
 import os
 import random
+import re
+import signal
 import subprocess
+from pathlib import Path
 
 from fixtures import (
     AUTO,
@@ -163,6 +166,34 @@ def other_threads_do_not_starve_a_holder(others):
         a(command)
         ahead.append([b"rl:held" in data for data in sent].index(True))
         assert sum(count > 20 for count in ahead) < 4, ahead  # A busy machine can delay some.
+
+
+@case
+@lite_only("threads of the full edition do not take turns")
+def holder_that_wakes_up_late_keeps_its_turn():
+    node = Server()
+    proxy, sent = Proxy(node), []
+    a, b = Client([proxy], node_timeout_ms=60000), Client([node])
+    status = Path(f"/proc/{a.process.pid}/status")  # of the main thread, which is the holder
+
+    def sleeps():
+        return int(re.search(r"\nvoluntary_ctxt_switches:\s+(\d+)", status.read_text())[1])
+
+    b("acquire job 600000 0")
+    a("acquire held 600000 0")
+    a("contend 200 60000 0 0")
+    await_reply, let_go = proxy.hold("down")
+    await_reply()
+    until(lambda: "State:\tS" in status.read_text())
+    before = sleeps()
+    a.send("extend 600000")
+    until(lambda: sleeps() > before)
+    os.kill(a.process.pid, signal.SIGUSR2)
+    proxy.hooks["up"] = lambda data: sent.append(data) or data
+    let_go()
+    a.expect()
+    ahead = [b"rl:held" in data for data in sent].index(True)
+    assert ahead <= 4, ahead  # the rest of one attempt, and the attempt that was next in line
 
 
 @case_with([1, QUORUM, STRICT], [3, NODE, AUTO], [5, QUORUM, AUTO], [5, NODE, STRICT])

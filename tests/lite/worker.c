@@ -222,6 +222,13 @@ static void stop_in_handler(int number)
     raise(SIGSTOP);
 }
 
+/* Keeps a thread from running, as a busy processor does. */
+static void sleep_in_handler(int number)
+{
+    (void)number;
+    poll(NULL, 0, 500);
+}
+
 static int obey(char *words)
 {
     const char *command = strsep(&words, " \n");
@@ -275,6 +282,7 @@ int main(int argc, char **argv)
     rl_options options;
     setvbuf(stdout, NULL, _IOLBF, 0);
     signal(SIGUSR1, stop_in_handler);
+    signal(SIGUSR2, sleep_in_handler);
     rl_options_init(&options);
     for (int i = 2; i < argc; i++)
         set_option(&options, argv[i]);
