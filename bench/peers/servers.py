@@ -5,6 +5,7 @@ Each class starts its servers in the constructor. `urls` is what workers are tol
 them; `pin` puts all their threads on some cores; `commands` counts what they have been asked (None: the workers count).
 """
 
+import contextlib
 import os
 import re
 import shutil
@@ -151,35 +152,36 @@ class Redis(Servers):
     def __init__(self, count, cores=None, options=()):
         self.count = count
         self.options = options  # further arguments of redis-server
+        self.stack = contextlib.ExitStack()
         super().__init__(cores)
-        for i in range(count):
-            redis_server.vouch(self.ports[i])
+        for node in self.nodes:
+            node.vouch()
 
     def prepare(self):
-        self.program = find_program("redis-server")
-        self.ports = [ports.reserve() for _ in range(self.count)]
+        self.nodes = [redis_server.Server(self.stack, *self.options, own_session=True) for _ in range(self.count)]
+        self.ports = [node.port for node in self.nodes]
 
     @property
     def urls(self):
-        return ",".join(f"redis://127.0.0.1:{port}" for port in self.ports)
+        return ",".join(node.url for node in self.nodes)
 
-    def command(self, i):
-        port = str(self.ports[i])
-        return [self.program, "--bind", "127.0.0.1", "--port", port, "--save", "", "--appendonly", "no", "--loglevel", "warning",
-                *self.options]  # fmt: skip
+    def start(self, i):
+        if self.nodes[i].process.poll() is not None:
+            self.nodes[i].start()
+        self.processes[i] = self.nodes[i].process
+        if self.cores:
+            self.pin(self.cores)
 
     def ask(self, i, *words):
         """One command, and its answer as text."""
         return redis_server.ask(self.ports[i], *words)
 
-    def ready(self, i):
-        try:
-            return f"process_id:{self.processes[i].pid}\r" in self.ask(i, "INFO", "server")
-        except OSError:
-            return False
-
     def version(self):
         return re.search(r"redis_version:(\S+)", self.ask(0, "INFO", "server"))[1]
+
+    def close(self):
+        self.stack.close()
+        super().close()
 
 
 class Monitor:
