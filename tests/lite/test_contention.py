@@ -177,14 +177,16 @@ def holder_that_wakes_up_late_keeps_its_turn():
     status = Path(f"/proc/{a.process.pid}/status")  # of the main thread, which is the holder
 
     def sleeps():
-        return int(re.search(r"\nvoluntary_ctxt_switches:\s+(\d+)", status.read_text())[1])
+        """How often it has gone to sleep, or 0 while it is running or waits for the disk."""
+        found = re.search(r"State:\tS.*\nvoluntary_ctxt_switches:\s+(\d+)", status.read_text(), re.DOTALL)
+        return int(found[1]) if found else 0
 
     b("acquire job 600000 0")
     a("acquire held 600000 0")
     a("contend 200 60000 0 0")
     await_reply, let_go = proxy.hold("down")
     await_reply()
-    until(lambda: "State:\tS" in status.read_text())
+    until(sleeps)
     before = sleeps()
     a.send("extend 600000")
     until(lambda: sleeps() > before)
@@ -193,7 +195,7 @@ def holder_that_wakes_up_late_keeps_its_turn():
     let_go()
     a.expect()
     ahead = [b"rl:held" in data for data in sent].index(True)
-    assert ahead <= 4, ahead  # the rest of one attempt, and the attempt that was next in line
+    assert ahead <= 1, ahead  # the contender that was next in line
 
 
 @case_with([1, QUORUM, STRICT], [3, NODE, AUTO], [5, QUORUM, AUTO], [5, NODE, STRICT])
