@@ -97,6 +97,7 @@ class Sandbox:
         self.passing = set()
         self.synchronize()
         if not (self.build / "build.ninja").exists():
+            shutil.rmtree(self.build, ignore_errors=True)  # meson does not resume a setup that was interrupted
             options = ["-Doptimization=1", "-Ddebug=false", "-Db_ndebug=true", "-Dexamples=disabled", "-Dman=disabled"]
             subprocess.run(["meson", "setup", self.build, self.tree, *options], check=True, stdout=subprocess.DEVNULL)
 

@@ -57,7 +57,7 @@ either_library() {
     echo 'ok: with libevent or without: a program built with the one starts on the other'
 }
 
-tests/builds.sh configure release
+tests/builds.sh compile release build.ninja # a new version renames the libraries
 mapfile -t products < <(ninja -C build/release -t query all | awk 'NR > 2 && !/outputs:/ && $1 !~ /^(tests\/|bench\/|meson-)/ { print $1 }')
 tests/builds.sh compile release "${products[@]}"
 outside_the_tree
