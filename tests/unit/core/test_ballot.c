@@ -3,6 +3,7 @@
  * against an oracle that counts from scratch. */
 #include "../oracle.h"
 #include "../unit.h"
+#include "core/fencing.h"
 
 static struct rli_ballot ballot_of(const enum said *said, uint32_t nodes)
 {
@@ -169,6 +170,16 @@ static void the_slowest_answer_is_kept(void **state)
     assert_true(ballot.slowest == 8);
 }
 
+/* S4.2 */
+static void grants_without_a_common_token_are_busy_only_beside_a_rival(void **state)
+{
+    (void)state;
+    struct rli_terms terms = terms_of(3);
+    struct rli_ballot alone = ballot_of((enum said[]){YES, YES, DIED}, 3), rival = ballot_of((enum said[]){YES, YES, OTHER}, 3);
+    assert_int_equal(rli_fencing_failure(&terms, &alone), RL_E_NO_QUORUM);
+    assert_int_equal(rli_fencing_failure(&terms, &rival), RL_BUSY);
+}
+
 /* S2.8, for extend and release. */
 static void failure_is_auth_only_if_all_refused(void **state)
 {
@@ -216,6 +227,7 @@ int main(void)
         cmocka_unit_test(time_up_makes_open_votes_unknown),
         cmocka_unit_test(the_slowest_answer_is_kept),
         cmocka_unit_test(failure_is_auth_only_if_all_refused),
+        cmocka_unit_test(grants_without_a_common_token_are_busy_only_beside_a_rival),
         cmocka_unit_test(keys_apart_are_unsupported),
     };
     return cmocka_run_group_tests_name("ballot", tests, NULL, NULL);
