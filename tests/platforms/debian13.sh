@@ -44,7 +44,7 @@ foreign_hiredis() {
     for kind in enabled disabled; do
         dir=.roots/foreign-$kind
         [ -e "$dir/build.ninja" ] || meson setup "$dir" -Dhiredis_private="$kind" -Dtests=disabled -Devent=disabled -Dexamples=disabled
-        meson compile -C "$dir"
+        meson compile -C "$dir" || return
         mkdir -p "$root/foreign/$kind"
         library=$dir/lib/$(readelf -d "$dir/lib/libredlatch.so" | sed -n 's/.*soname: \[\(.*\)\].*/\1/p')
         rm -f "$root/foreign/$kind"/libredlatch.so.*
