@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* search.c - turns the addresses of seeds, and the Sentinels' lists of each other, into sources of the running poll.
  *
- * A search keeps no state: it starts from what the sources know, and sources.c drops those that a poll has not asked. */
+ * A search keeps no state: it starts from what the sources know, and sources.c drops those that are no longer needed. */
 #include "discovery/search.h"
 
 #include "os/sock_scope.h"
