@@ -212,7 +212,8 @@ static void canary_slot_moves_before_an_inspection(bool cluster)
     }
     rl_lock *lock = must_acquire(clients[BREAK], "{b}held", HOUR_MS);
     int64_t read_at = ts_mono_ms();
-    cycle(clients[INSPECT], "{b}x", HOUR_MS);
+    for (int i = 0; i < 2; i++) /* A reading counts only under a fresh poll, which the first cycle may have to start. */
+        cycle(clients[INSPECT], "{b}x", HOUR_MS);
     ts_move_slot(d, ts_key_slot(canary), d->members[1].server);
 
     int rc = rl_inspect(clients[INSPECT], "{b}x", 4, NULL);
