@@ -198,7 +198,7 @@ static void found_nobody(const rl_node_result *holder, void *unused)
 /* T10: each client's first call after the move asks for the canary's old key, which shows no loss of data. */
 static void canary_slot_moves_before_an_inspection(bool cluster)
 {
-    enum { INSPECT, FIND_LOCKS, FIND_HOLDERS, BREAK, ASK_LEADER, CALLS };
+    enum { FIND_LOCKS, FIND_HOLDERS, BREAK, ASK_LEADER, INSPECT, CALLS };
     ts_deployment *d = start_deployment(cluster, (ts_deployment_options){0});
     rl_client *clients[CALLS];
     char canary[64], buffer[RL_LEADER_BUFFER];
@@ -206,18 +206,18 @@ static void canary_slot_moves_before_an_inspection(bool cluster)
     uint64_t cursor = 0;
     vouch_for(d->url, NULL);
     find_canary(first_primary(d), canary);
+    int64_t newest_began = 0;
     for (int i = 0; i < CALLS; i++) {
+        newest_began = ts_mono_ms();
         clients[i] = strict_up_to(d->url, SOON, HOUR_MS);
         cycle(clients[i], "{b}x", HOUR_MS);
     }
     rl_lock *lock = must_acquire(clients[BREAK], "{b}held", HOUR_MS);
-    int64_t read_at = ts_mono_ms();
-    for (int i = 0; i < 2; i++) /* A reading counts only under a fresh poll, which the first cycle may have to start. */
-        cycle(clients[INSPECT], "{b}x", HOUR_MS);
     ts_move_slot(d, ts_key_slot(canary), d->members[1].server);
 
+    /* After 750 ms the call also polls (T2). If the poll shows the move first, the canary is not copied, and a grace period is due. */
     int rc = rl_inspect(clients[INSPECT], "{b}x", 4, NULL);
-    if (rc == RL_BUSY && ts_mono_ms() - read_at >= 1000) /* The reading was too old to copy (T11), so a grace period has begun. */
+    if (rc == RL_BUSY && ts_mono_ms() - newest_began >= 750)
         vouch_for(d->url, NULL);
     else
         ts_equal(rc, RL_OK);
