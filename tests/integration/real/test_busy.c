@@ -215,9 +215,13 @@ static void beside_hash(enum api api, enum kind kind)
         ts_command(p.at[i], "HSET rl:job field value");
     for (int all = 0; all < 2; all++) {
         struct host host = open_host(api, all ? p.urls : ts_server_url(P1), RL_QUEUE_DEFAULT);
+        struct result waited;
 
         expect(host, kind, "job", 0, RL_E_NO_QUORUM, "WRONGTYPE");
-        expect(host, kind, "job", SHORT_WAIT, RL_E_NO_QUORUM, "WRONGTYPE");
+        start(host, kind, "job", SHORT_WAIT, &waited);
+        await_result(host, &waited);
+        /* The report is of the last retry, which skips servers that have yet to answer the cleanup before it (FC3). */
+        check_result(&waited, kind, RL_E_NO_QUORUM, strstr(waited.line, "late with an earlier answer") ? "" : "WRONGTYPE");
         close_host(host);
     }
 }
