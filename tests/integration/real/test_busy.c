@@ -220,9 +220,11 @@ static void beside_hash(enum api api, enum kind kind)
         expect(host, kind, "job", 0, RL_E_NO_QUORUM, "WRONGTYPE");
         start(host, kind, "job", SHORT_WAIT, &waited);
         await_result(host, &waited);
-        /* The report is of the last retry, which skips servers that have yet to answer the cleanup before it (FC3). */
-        check_result(&waited, kind, RL_E_NO_QUORUM, strstr(waited.line, "late with an earlier answer") ? "" : "WRONGTYPE");
         close_host(host);
+        ts_equal(waited.status, RL_E_NO_QUORUM);
+        /* The report is of the last retry, which skips servers that have yet to answer the cleanup before it (FC3). */
+        ts_in_time(strstr(waited.line, "WRONGTYPE") || !strstr(waited.line, "late with an earlier answer"), "%s", waited.line);
+        check_result(&waited, kind, RL_E_NO_QUORUM, "WRONGTYPE");
     }
 }
 
