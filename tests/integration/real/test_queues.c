@@ -13,6 +13,7 @@ struct party {
 };
 
 static atomic_int holders, overlaps, served;
+static _Atomic int64_t served_at_ms;
 
 static int acquire(rl_client *client, size_t count, rl_lock **ret)
 {
@@ -28,12 +29,27 @@ static int acquire(rl_client *client, size_t count, rl_lock **ret)
     return rl_acquire_all(client, names, NULL, count, &request, NULL, ret);
 }
 
+/* A waiter for several names can lose every turn to those of other queues (S4.14), and a slow machine may not serve them all within its
+ * wait. It then asks again, but only if the lock is still changing hands. */
+static bool await_turn(const struct party *party, rl_lock **ret)
+{
+    int rc;
+
+    do
+        rc = acquire(party->client, party->names, ret);
+    while ((rc == RL_BUSY || rc == RL_E_NO_QUORUM) && party->names > 1 && ts_mono_ms() - served_at_ms < SOON);
+    if (rc != RL_OK)
+        (void)fprintf(stderr, "ERROR: a waiter gave up after %d turns in all: %s\n", (int)served, rl_last_error());
+    return rc == RL_OK;
+}
+
 static void *take_turns(void *arg)
 {
     struct party *party = arg;
     rl_lock *lock;
 
-    for (int i = 0; i < TURNS && acquire(party->client, party->names, &lock) == RL_OK; i++) {
+    for (int i = 0; i < TURNS && await_turn(party, &lock); i++) {
+        served_at_ms = ts_mono_ms();
         overlaps += ++holders != 1;
         ts_sleep_ms(1);
         holders--;
