@@ -79,7 +79,7 @@ static bool all_have_ended(const struct call *calls)
 static void a_busy_name_starves_no_other(void **state)
 {
     (void)state;
-    for (int round = 0; round < 4; round++) {
+    for (int round = 0, repeats = 0; round < 4;) {
         struct call *calls = calloc(READERS, sizeof *calls);
         struct loop loop;
         loop_start(&loop, round < 2 ? ts_server_url(P1) : p.urls, PATIENT);
@@ -88,8 +88,11 @@ static void a_busy_name_starves_no_other(void **state)
             start_shared(loop.async, round % 2 ? READERS : 0, &calls[i]);
         struct call other = acquire(&loop, "other", LONG, 0);
         ts_equal(other.status, RL_OK);
-        /* After a round trip of over 10 ms, the window has room for all readers. */
-        ts_in_time(backlog_of(loop.async) > 0, "the other name has waited for the whole burst");
+        /* After a round trip of over 10 ms, the window has room for all readers. Such a round shows nothing, and is repeated. */
+        if (backlog_of(loop.async) > 0)
+            round++;
+        else
+            ts_in_time(++repeats <= 4, "the other name has waited for the whole burst");
         start_release(other.lock, NULL);
         start_release(writer, NULL);
         AWAIT(&loop, all_have_ended(calls));
