@@ -389,7 +389,7 @@ static void while_threads_work(void **state)
     struct busy busy = {.next = 0};
     struct answers answers = {.count = -1};
     begin(p.urls);
-    in.lock = taken(in.client, "job", LONG);
+    in.lock = taken(in.client, "job", (int64_t)LONG * ts_slowness());
     for (int i = 0; i < THREADS; i++)
         ts_equal(pthread_create(&threads[i], NULL, hammer, &busy), 0);
     for (int i = 0; i < FORKS; i++) {
