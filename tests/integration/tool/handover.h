@@ -205,7 +205,8 @@ static inline int run_cases(const char *name, struct CMUnitTest *tests, size_t c
     for (size_t i = 0; i < count; i++)
         if (tests[i].name)
             tests[selected++] = tests[i];
-    return ts_run_spread(8, name, tests, selected, skip_old_servers, stop_server);
+    /* Idle servers also need a processor. With too many of them, a failover outlasts the tool's own limits. */
+    return ts_run_spread(ts_slowness() >= 4 ? 4 : 8, name, tests, selected, skip_old_servers, stop_server);
 }
 
 #endif
