@@ -195,14 +195,16 @@ static void a_lock_after_a_try_pauses_briefly(void **)
 {
     Client c = client();
     Mutex mutex(c, "tried", 30s), holder(c, "tried", 30s);
-    int64_t began = ts_mono_ms();
+    int slow = 0;
     for (int i = 0; i < 40; i++) {
         holder.lock();
         ts_check(!mutex.try_lock(), "held twice");
         holder.unlock();
+        int64_t began = ts_mono_ms();
         std::lock_guard guard(mutex);
+        slow += ts_mono_ms() - began > 125;
     }
-    ts_took(ts_mono_ms() - began, 0, 5000);
+    ts_in_time(slow < 16, "%d of 40 locks were slow", slow); /* With a growing pause, about 29 are. */
 }
 
 /* Some libraries' std::lock begins each round with the first mutex. The pauses add up to about 220 ms. */
