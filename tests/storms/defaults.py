@@ -219,7 +219,9 @@ def main():
         expect(bool(overlaps) == control, words)
         return words
 
-    return run_cases([Case(f"on {pair[0]}, {pair[1]}", functools.partial(run, pair)) for pair in pairs], side_by_side=None)
+    cases = [Case(f"on {pair[0]}, {pair[1]}", functools.partial(run, pair)) for pair in pairs]
+    # The control waits out no grace period. With all its pairs at once, a slow machine strikes after the kept leases have ended.
+    return run_cases(cases, side_by_side=3 if control else None)
 
 
 if __name__ == "__main__":
