@@ -19,7 +19,9 @@ static void warm_start(struct loop *loop, const char *urls, int64_t node_timeout
     warm_up(client);
     rl_client_free(client);
     loop_start(loop, urls, node_timeout_ms);
-    ts_equal(release(loop, hold_lock(loop, "warm-up", LONG)), RL_OK);
+    struct call first = acquire(loop, "warm-up", LONG, SOON); /* Connecting can outlast a short node timeout. */
+    ts_equal(first.status, RL_OK);
+    ts_equal(release(loop, first.lock), RL_OK);
     run_for(loop, 20);
 }
 
