@@ -6,7 +6,7 @@ usage: defaults.py FULL LITE TOOL [--on=DEPLOYMENT,...] [--control | --cache]
 
 FULL and LITE are contender.c, built with each edition. A deployment is 1 or 3 servers (the default is both), sentinel or cluster.
 Each fault costs a grace period, so every pair of a deployment and a fault has servers of its own, and all run side by side.
-With --control the URLs say ?trust=all, and every pair must show an overlap.
+With --control the URLs say ?trust=all, three pairs run at a time, and each must show an overlap.
 With --cache they say ?trust=cache, and the faults are all but evictions. The servers may evict, and have done so before the fault.
 """
 
