@@ -26,9 +26,10 @@ groups += {
   'links': all_static,
   'link_args': wrap_allocations,
   'needs': test_clock,
+  # Linux gives each test's session one share of the processors, however many servers it has. More jobs overload that share.
   'rows': {
-    'sentinel_and_cluster': {'suite': 'real', 'tags': ['no_valgrind', 'slow'], 'args': ['--quick', '--jobs=16'], 'first': true},
-    'sentinel': {'suite': 'quick', 'args': ['--quick', '--jobs=16', 'sentinel_*'], 'first': true},
+    'sentinel_and_cluster': {'suite': 'real', 'tags': ['no_valgrind', 'slow'], 'args': ['--quick', '--jobs=4'], 'first': true},
+    'sentinel': {'suite': 'quick', 'args': ['--quick', '--jobs=4', 'sentinel_*'], 'first': true},
     'every_case': {'args': '--jobs=12', 'seconds': 1200},
   },
 }
