@@ -46,7 +46,12 @@ endif
 if build_examples and loads_the_library
   rows += {
     'python example': {'command': files('python_example.sh'), 'args': redlatch_shared_lib},
-    'documents': {'command': files('documents.sh'), 'args': [' '.join(cc.cmd_array()), examples[0], examples[1]], 'first': true},
+    'documents': {
+      'command': files('documents.sh'),
+      'args': [' '.join(cc.cmd_array()), examples[0], examples[1]],
+      'alone': true, # It makes the README's optimized build, and the tests beside it would leave that a tenth of the processors.
+      'priority': 2,
+    },
   }
 endif
 groups += {'suite': 'examples', 'about': 'manual', 'rows': rows}
