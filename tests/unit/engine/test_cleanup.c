@@ -47,11 +47,44 @@ static void a_denial_does_not_cover_a_lost_write(void **state)
     }
 }
 
+/* S4.17: the split attempt is abandoned, since the third server is not connected yet. The first then never answers the release. */
+static void a_silent_cleanup_leaves_time_for_the_full_attempt(void **state)
+{
+    static const int64_t cleanup_timeouts[] = {10, 250, 5000}, waits[] = {0, 200};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cleanup_timeouts / sizeof *cleanup_timeouts; i++) {
+        for (size_t k = 0; k < sizeof waits / sizeof *waits; k++) {
+            rl_options options = test_options();
+            rl_lock *lock = NULL;
+
+            options.cleanup_timeout_ms = cleanup_timeouts[i];
+            begin_with(3, &options);
+            net.servers[2].mute = true;
+            assert_int_equal(let_go(hold("other", TTL)), RL_OK);
+            hold_by_other(&net.servers[0], "a", TTL * MS);
+            net.servers[1].deaf = true;
+            struct rli_op *op = start_acquire("a", TTL, waits[k]);
+
+            settle();
+            net.servers[0].deaf = true;
+            net.servers[1].deaf = false;
+            settle();
+            net.servers[2].mute = false;
+            pass(250 * MS + cleanup_timeouts[i] * MS);
+            assert_int_equal(take(op, &lock), RL_OK);
+            assert_int_equal(let_go(lock), RL_OK);
+            end();
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stray_key_blocks_beside_a_failed_server),
         cmocka_unit_test(a_denial_does_not_cover_a_lost_write),
+        cmocka_unit_test(a_silent_cleanup_leaves_time_for_the_full_attempt),
     };
 
     return cmocka_run_group_tests_name("cleanup", tests, NULL, NULL);
