@@ -256,6 +256,12 @@ static void the_descriptor_loop_ends_with_the_client(void **state)
 
 /* ---- Leaving the election at LOST, until the old work has ended ---- */
 
+/* The key on the server would not show that the client has read the grant. */
+static bool has_won(void *client)
+{
+    return stats_of(client).held == 1;
+}
+
 /* The call comes at once, or after the process has already won again. */
 static void no_term_begins_beside_the_old_work(void **state)
 {
@@ -264,7 +270,7 @@ static void no_term_begins_beside_the_old_work(void **state)
         struct member member = leader_that_has_lost(NULL);
         int64_t old_term = member.term;
 
-        ts_check(!late || ts_wait_present(P1, key, SOON), "it does not stand again by itself");
+        ts_check(!late || ts_eventually(SOON, has_won, member.client), "it does not stand again by itself");
         ts_equal(rl_election_campaign(member.election, 0), RL_OK);
         ts_check(!comes(&member, RL_ELECTION_LEADING, 1000), "it leads while the old work runs");
         ts_equal(rl_election_term(member.election), 0);
