@@ -47,35 +47,65 @@ static void a_denial_does_not_cover_a_lost_write(void **state)
     }
 }
 
-/* S4.17: the split attempt is abandoned, since the third server is not connected yet. The first then never answers the release. */
+/* S4.17: the first server refuses and the second grants. The third is still connecting, so the attempt is abandoned. The first
+ * server does not read the release yet. */
+static struct rli_op *abandon_split(int64_t cleanup_timeout_ms)
+{
+    rl_options options = test_options();
+
+    options.cleanup_timeout_ms = cleanup_timeout_ms;
+    begin_with(3, &options);
+    net.servers[2].mute = true;
+    assert_int_equal(let_go(hold("other", TTL)), RL_OK);
+    hold_by_other(&net.servers[0], "a", TTL * MS);
+    net.servers[1].deaf = true;
+    struct rli_op *op = start_acquire("a", TTL, 0);
+
+    settle();
+    net.servers[0].deaf = true;
+    net.servers[1].deaf = false;
+    settle();
+    return op;
+}
+
+static void end_with_the_lock(struct rli_op *op)
+{
+    rl_lock *lock = NULL;
+
+    for (int ms = 0; ms < 1000 && !is_over(op); ms++)
+        pass(MS);
+    assert_int_equal(take(op, &lock), RL_OK);
+    assert_int_equal(let_go(lock), RL_OK);
+    end();
+}
+
+static const int64_t cleanup_timeouts_ms[] = {0, 10, 250, 5000};
+
 static void a_silent_cleanup_leaves_time_for_the_full_attempt(void **state)
 {
-    static const int64_t cleanup_timeouts[] = {10, 250, 5000}, waits[] = {0, 200};
-
     (void)state;
-    for (size_t i = 0; i < sizeof cleanup_timeouts / sizeof *cleanup_timeouts; i++) {
-        for (size_t k = 0; k < sizeof waits / sizeof *waits; k++) {
-            rl_options options = test_options();
-            rl_lock *lock = NULL;
+    for (size_t i = 0; i < sizeof cleanup_timeouts_ms / sizeof *cleanup_timeouts_ms; i++) {
+        for (int connects_ms = 0; connects_ms <= 150; connects_ms += 50) {
+            struct rli_op *op = abandon_split(cleanup_timeouts_ms[i]);
 
-            options.cleanup_timeout_ms = cleanup_timeouts[i];
-            begin_with(3, &options);
-            net.servers[2].mute = true;
-            assert_int_equal(let_go(hold("other", TTL)), RL_OK);
-            hold_by_other(&net.servers[0], "a", TTL * MS);
-            net.servers[1].deaf = true;
-            struct rli_op *op = start_acquire("a", TTL, waits[k]);
-
-            settle();
-            net.servers[0].deaf = true;
-            net.servers[1].deaf = false;
-            settle();
+            pass(connects_ms * MS);
             net.servers[2].mute = false;
-            pass(250 * MS + cleanup_timeouts[i] * MS);
-            assert_int_equal(take(op, &lock), RL_OK);
-            assert_int_equal(let_go(lock), RL_OK);
-            end();
+            end_with_the_lock(op);
         }
+    }
+}
+
+/* The third server never connects, so the full attempt needs the first, where the rival has let go. */
+static void a_late_cleanup_is_awaited_beside_a_dead_host(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof cleanup_timeouts_ms / sizeof *cleanup_timeouts_ms; i++) {
+        struct rli_op *op = abandon_split(cleanup_timeouts_ms[i]);
+
+        pass(200 * MS);
+        lose_keys(&net.servers[0]);
+        net.servers[0].deaf = false;
+        end_with_the_lock(op);
     }
 }
 
@@ -85,6 +115,7 @@ int main(void)
         cmocka_unit_test(a_stray_key_blocks_beside_a_failed_server),
         cmocka_unit_test(a_denial_does_not_cover_a_lost_write),
         cmocka_unit_test(a_silent_cleanup_leaves_time_for_the_full_attempt),
+        cmocka_unit_test(a_late_cleanup_is_awaited_beside_a_dead_host),
     };
 
     return cmocka_run_group_tests_name("cleanup", tests, NULL, NULL);
