@@ -109,6 +109,21 @@ static void a_late_cleanup_is_awaited_beside_a_dead_host(void **state)
     }
 }
 
+/* The first server keeps its stray key, so the full attempt needs the second, which is late. */
+static void a_late_cleanup_is_awaited_beside_a_stray_key(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof cleanup_timeouts_ms / sizeof *cleanup_timeouts_ms; i++) {
+        struct rli_op *op = abandon_split(cleanup_timeouts_ms[i]);
+
+        net.servers[0].deaf = net.servers[2].mute = false;
+        net.servers[1].deaf = true;
+        pass(200 * MS);
+        net.servers[1].deaf = false;
+        end_with_the_lock(op);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -116,6 +131,7 @@ int main(void)
         cmocka_unit_test(a_denial_does_not_cover_a_lost_write),
         cmocka_unit_test(a_silent_cleanup_leaves_time_for_the_full_attempt),
         cmocka_unit_test(a_late_cleanup_is_awaited_beside_a_dead_host),
+        cmocka_unit_test(a_late_cleanup_is_awaited_beside_a_stray_key),
     };
 
     return cmocka_run_group_tests_name("cleanup", tests, NULL, NULL);
