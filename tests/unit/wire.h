@@ -26,7 +26,7 @@ static inline enum rli_script_id script_of(const char *word, size_t length, bool
 
 static inline const char *script_name(const char *word, size_t length)
 {
-    static const char *const names[][2] = {
+    static const char *const names[RLI_SCRIPTS][2] = {
         [RLI_SCRIPT_RELEASE] = {"#release", "@release"},
         [RLI_SCRIPT_EXTEND] = {"#extend", "@extend"},
         [RLI_SCRIPT_RENEW] = {"#renew", "@renew"},

@@ -163,6 +163,8 @@ static bool serve(void)
             reply("+OK\r\n");
     } else if (ts_resp_is(&words, "CLIENT KILL")) {
         serve_kill(&words);
+    } else if (ts_resp_is(&words, "SCRIPT LOAD")) {
+        reply(one_in(6) ? "-NOPERM no scripts\r\n" : "+sha\r\n");
     } else {
         serve_request(ts_resp_is(&words, "SET") ? words.word[1] : ts_resp_is(&words, "INFO") ? "-1" : words.word[3]);
     }
