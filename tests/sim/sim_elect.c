@@ -32,7 +32,7 @@ static struct office {
     const struct rli_op *asks; /* its last look, begun then: it finds at least this */
     int64_t asked_at;
     struct value at_least;
-} offices[MAX_CLIENTS];
+} offices[MAX_CROWD];
 static int64_t terms[MAX_TERMS];
 static int term_count;
 static struct value noted; /* the last of which a leader knew that a quorum has it */

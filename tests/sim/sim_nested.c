@@ -289,6 +289,8 @@ void owners_open(int client, rl_async *async)
 
 void owners_close(int client)
 {
+    if (!nature.nesting)
+        return;
     for (struct owner *owner = owners[client]; owner < owners[client] + OWNERS; owner++)
         while (owner->count > 0)
             release_one(owner);
