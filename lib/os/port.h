@@ -86,7 +86,7 @@ void rli_waker_drop(struct rli_waker *waker);
 int rli_alarm_new(void); /* -1: out of descriptors or memory */
 void rli_alarm_set(int alarm, rli_instant at);
 RLI_COLD bool rli_alarm_move(int alarm, rli_instant at); /* as set; false: it had become readable before */
-void rli_alarm_wait(int alarm, rli_instant until);       /* until it is readable, or that time */
+void rli_alarm_wait(int alarm, rli_instant until);       /* until it is readable, or that time; with -1, it just sleeps */
 RLI_COLD void rli_alarm_free(int alarm);
 
 /* A thread that receives none of the host's signals; to be joined. False: none to be had. */
