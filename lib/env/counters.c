@@ -23,6 +23,8 @@ const char *const rli_result_names[RL_RESULTS] = {
     [RL_RESULT_UNSUPPORTED] = "unsupported",
     [RL_RESULT_LOST] = "lost",
     [RL_RESULT_DEADLOCK] = "deadlock",
+    [RL_RESULT_GRACE_PERIOD] = "grace_period",
+    [RL_RESULT_SPLIT_VOTE] = "split_vote",
 };
 const char *const rli_reason_names[RL_REASONS] = {
     [RL_LOST_EXPIRED] = "expired",   [RL_LOST_TAKEN_OVER] = "taken_over",   [RL_LOST_QUORUM_GONE] = "quorum_gone",
@@ -53,13 +55,11 @@ void rli_count_ratio(rl_ratio_histogram *ratios, rli_span part, rli_span whole)
     ratios->sum_ppm += ppm;
 }
 
-enum rl_result rli_result_of(int status, bool waited)
+enum rl_result rli_result_of(int status)
 {
     switch (status) {
     case RL_OK:
         return RL_RESULT_OK;
-    case RL_BUSY:
-        return waited ? RL_RESULT_TIMEOUT : RL_RESULT_BUSY;
     case RL_LOST:
         return RL_RESULT_LOST;
     case RL_CANCELED:

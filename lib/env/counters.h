@@ -13,8 +13,8 @@
 /* One word for each: what labels and the log say. */
 extern const char *const rli_result_names[RL_RESULTS], *const rli_reason_names[RL_REASONS];
 
-/* The place of a call's status among the results; `waited`: it had time to wait for other holders. */
-enum rl_result rli_result_of(int status, bool waited);
+/* The place of a call's status among the results. That of RL_BUSY depends on its cause, and comes from rli_acquire_refusal. */
+enum rl_result rli_result_of(int status);
 
 void rli_count_time(rl_time_histogram *times, rli_span took);
 void rli_count_ratio(rl_ratio_histogram *ratios, rli_span part, rli_span whole);

@@ -30,7 +30,7 @@ static const char *const outcomes[RL_OUTCOMES] = {
 static const char *const wakeups[RL_WAKEUPS] = {"turn", "next", "look", "yours"};
 
 enum { /* places that can be anything but 0 */
-       OF_ACQUIRE = BIT(RL_RESULT_DEADLOCK + 1) - 1,
+       OF_ACQUIRE = BIT(RL_RESULT_SPLIT_VOTE + 1) - 1,
        OF_RENEWAL = BIT(RL_RESULT_OK) | BIT(RL_RESULT_NO_QUORUM) | BIT(RL_RESULT_LOST),
        OF_RELEASE = OF_RENEWAL | BIT(RL_RESULT_AUTH) | BIT(RL_RESULT_NO_MEMORY),
        OF_EXTEND = OF_RELEASE | BIT(RL_RESULT_CANCELED) | BIT(RL_RESULT_TOO_SLOW),
