@@ -501,8 +501,12 @@ static Result<Lock> acquire_in_form(int form, Client &c, const std::stop_token &
         return c.acquire(Request("stop", 30s, 60s), stop, report);
     case 2:
         return c.acquire_all({"stop", "go"}, 30s, 60s, stop, report);
-    default:
+    case 3:
         return c.acquire_all({"stop", "go"}, Request({}, 30s, 60s), stop, report);
+    case 4:
+        return c.acquire_renewed("stop", 30s, 60s, stop, report);
+    default:
+        return c.acquire_permit("stop", 1, 30s, 60s, stop, report);
     }
 }
 
@@ -513,14 +517,14 @@ static bool has_a_waiter(void *)
 
 static void a_stop_token_ends_the_wait(void **)
 {
-    for (int form = 0; form < 4; form++) {
+    for (int form = 0; form < 6; form++) {
         Client c = client(), other = client();
         Report report;
         std::stop_source source;
         auto held = acquire_in_form(form, c, source.get_token(), &report);
         ts_equal(held.status(), RL_OK);
         ts_equal(report.size(), 1);
-        ts_equal(ts_exists(server, "rl:go"), form >= 2);
+        ts_equal(ts_exists(server, "rl:go"), form == 2 || form == 3);
         ts_check(bool(held->extend(10min)), "extend");
         source.request_stop();
         ts_check(ts_eventually(
@@ -538,6 +542,48 @@ static void a_stop_token_ends_the_wait(void **)
         ts_equal(acquire_in_form(form, c, source.get_token(), nullptr).status(), RL_CANCELED);
         ts_equal(acquire_in_form(form, c, std::stop_token(), nullptr).status(), RL_OK);
     }
+}
+
+static void a_stop_token_keeps_the_kind_of_lock(void **)
+{
+    Client c = client();
+    std::stop_source source;
+    auto renewed = c.acquire_renewed("kind renewed", 1500ms, 5s, source.get_token());
+    auto permit = c.acquire_permit("kind permit", 2, 30s, 0s, source.get_token());
+    auto first = c.acquire_shared("kind read", 30s, 0s, source.get_token());
+    auto second = c.acquire_shared("kind read", 30s, 0s, source.get_token());
+    ts_check(renewed && permit && first && second, "%s", redlatch::last_error());
+    ts_check(permit->permit() >= 0, "no permit");
+    ts_equal(c.acquire_permit("no pool", 0, 30s, 0s, source.get_token()).status(), RL_E_INVALID);
+    source.request_stop();
+    ts_equal(c.acquire_shared("kind read", 30s, 60s, source.get_token()).status(), RL_CANCELED);
+    ts_in_time(bool(renewed->wait_lost(2s, std::stop_token())), "the lock was not renewed");
+}
+
+static void a_stop_token_ends_the_wait_for_a_loss(void **)
+{
+    Client c = client();
+    Lock lock = std::move(*c.acquire("watched", 30s));
+    for (redlatch::ms timeout : {redlatch::forever, redlatch::ms(10min), redlatch::ms::max()}) {
+        int status = RL_OK;
+        std::jthread watcher([&](const std::stop_token &stop) { status = lock.wait_lost(timeout, stop).status(); });
+        ts_equal(lock.wait_lost(50ms, std::stop_token()).status(), RL_OK);
+        watcher = {};
+        ts_equal(status, RL_CANCELED);
+    }
+    auto start = std::chrono::steady_clock::now();
+    ts_equal(lock.wait_lost(70ms, std::stop_token()).status(), RL_OK);
+    ts_check(std::chrono::steady_clock::now() - start >= 70ms, "the wait has ended early");
+    ts_equal(lock.wait_lost(0ms, std::stop_token()).status(), RL_OK);
+    ts_equal(lock.wait_lost(-2ms, std::stop_token()).status(), RL_E_INVALID);
+    ts_equal(Lock().wait_lost(redlatch::forever, std::stop_token()).status(), RL_E_INVALID);
+
+    std::stop_source source;
+    auto brief = c.acquire("brief", 500ms, 5s);
+    ts_check(bool(brief), "%s", brief.cause());
+    ts_equal(brief->wait_lost(redlatch::forever, source.get_token()).status(), RL_LOST);
+    source.request_stop();
+    ts_equal(brief->wait_lost(redlatch::forever, source.get_token()).status(), RL_LOST); /* A stop hides no loss. */
 }
 
 static void a_stop_token_excludes_a_cancel(void **)
@@ -678,6 +724,8 @@ int main()
         CPP_TEST(several_locks_at_once),
 #if defined(__cpp_lib_jthread)
         CPP_TEST(a_stop_token_ends_the_wait),
+        CPP_TEST(a_stop_token_keeps_the_kind_of_lock),
+        CPP_TEST(a_stop_token_ends_the_wait_for_a_loss),
         CPP_TEST(a_stop_token_excludes_a_cancel),
 #endif
         CPP_TEST(readers_exclude_only_the_writer),

@@ -130,13 +130,17 @@ static void each_reader_has_its_own_hold(void **)
     Mutex mutex(c, "readers", 30s);
     std::shared_lock first(mutex);
     int64_t fence = mutex.fence(), outside = -1, inside = 0;
+    uint64_t id = mutex.holder_id(), id_outside = 1, id_inside = 0;
     {
         Thread other([&] {
             outside = mutex.fence() + mutex.remaining().count();
+            id_outside = mutex.holder_id();
             std::shared_lock second(mutex);
             inside = mutex.fence();
+            id_inside = mutex.holder_id();
         });
     }
+    ts_check(id && id_inside && id != id_inside && !id_outside && mutex.holder_id() == id, "the holds have wrong ids");
     ts_equal(outside, 0);
     ts_check(fence > 0 && inside > fence, "the readers had the tokens %lld and %lld", (long long)fence, (long long)inside);
     ts_check(mutex.fence() == fence && mutex.remaining() > 0s && ts_exists(server, "rl:readers"), "the first hold has ended");
