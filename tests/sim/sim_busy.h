@@ -3,7 +3,9 @@
 #ifndef SIM_BUSY_H
 #define SIM_BUSY_H
 
-void busy_draw(void); /* sets `nature` */
+#include <stdint.h>
+
+void busy_draw(uint64_t seed); /* sets `nature` */
 void busy_run(void);
 
 #endif
