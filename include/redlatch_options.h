@@ -387,7 +387,8 @@ RL_API RL_CHECK int rl_client_vouch(rl_client *client, rl_report *report);
 /* ---- Slow servers -------------------------------------------------------------------------------
  * Try-locks, acquisitions with fail_fast, extensions, releases, inspections and fenced writes give
  * a server node_timeout_ms for a request. If they time out, raise that. A new client's first lock
- * takes three round trips, or five with Sentinel or Cluster.
+ * takes three round trips, or five with Sentinel or Cluster. A connection's first read lock or
+ * permit can take one more, since it brings a long script.
  *
  * Renewals, a leader's term and a waiting acquisition with renew adapt to a slower server, so they
  * need a longer ttl and wait instead. A waiting acquisition without renew adapts only if
