@@ -15,9 +15,9 @@
  *        client URLS remind NAME                   waits with event_interval_ms, and cancels at the 100th event; prints "canceled"
  *
  * Tokens come from the quorum, or with FENCE_NODE=POSITION in the environment from that server. MODE=shared or MODE=permit
- * asks for a read lock or one of 1 permits (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). TTL_MS sets the ttl,
+ * asks for a read lock or one of PERMITS, by default 1 (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). TTL_MS sets the ttl,
  * MAX_TTL_MS and TRUST those options (0.2), and KEEP_WAITING=1 rl_request.keep_waiting. With GIVE_UP_MS, a contender waits only so
- * long, appends "gave up", and asks again. */
+ * long, appends "gave up", and asks again. With PERMITS, it appends its permit in place of FENCE. */
 #include <redlatch.h>
 #include <redlatch_event.h>
 
@@ -50,7 +50,7 @@ static rl_request request_for(const char *name, int64_t wait_ms)
 #if RL_VERSION_NUMBER >= 300
     const char *mode = getenv("MODE"); /* NOLINT(concurrency-mt-unsafe): there is one thread */
     request.shared = mode && strcmp(mode, "shared") == 0;
-    request.permits = mode && strcmp(mode, "permit") == 0;
+    request.permits = mode && strcmp(mode, "permit") == 0 ? (uint32_t)setting("PERMITS", 1) : 0;
 #endif
     return request;
 }
@@ -120,9 +120,11 @@ static int contend(rl_client *client, const char *name, const char *path, long t
         rc = setting("GIVE_UP_MS", 0) ? acquire_impatiently(client, name, journal, &lock) : acquire(client, name, LONG_MS, &lock);
         if (rc != RL_OK)
             break;
-        dprintf(journal, "in %lld\n", (long long)rl_lock_fence(lock));
+        long long turn = setting("PERMITS", 0) ? strtoll(strchr(rl_lock_token(lock), '/') + 1, NULL, 10) : rl_lock_fence(lock);
+
+        dprintf(journal, "in %lld\n", turn);
         usleep(SECTION_US);
-        dprintf(journal, "out %lld\n", (long long)rl_lock_fence(lock));
+        dprintf(journal, "out %lld\n", turn);
         rc = rl_release(lock);
         usleep(REST_US);
     }
