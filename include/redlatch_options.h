@@ -36,7 +36,8 @@ extern "C" {
  * a server can get two votes, which rl_client_check looks for.
  *
  * In a Sentinel or Cluster URL, hosts is host[:port][,...], with up to 16 hosts. The user and the
- * password are for the data servers. Neither form works with the option proxy.
+ * password are for the data servers. They are sent only to announced primaries and a Cluster URL's
+ * hosts, never to an address from MOVED or ASK. Neither form works with the option proxy.
  *
  * List every Sentinel, or give their number, at most 16, as ?sentinels=N. The hosts are then only
  * seeds, as a cluster's are. Without that number, calls fail at once with RL_E_NO_QUORUM if the URL
@@ -408,6 +409,10 @@ RL_API RL_CHECK int rl_client_vouch(rl_client *client, rl_report *report);
  * A server near its limit can stay saturated after a stall. A longer ttl, or RL_FENCE_QUORUM
  * instead of RL_FENCE_NODE, can help it recover. Waiting acquisitions back off from slow servers.
  * If you retry try-locks yourself, back off too.
+ *
+ * A TLS handshake that has timed out gets longer each time, up to 16 s more than node_timeout_ms. A
+ * server that needs longer for one handshake with each of its clients does not recover. Behind a
+ * proxy that has accepted connections without answering, a client can take as long to reconnect.
  *
  * A client that is never idle can mistake a rise of the round trip for overload. At 1,000 try-locks
  * a second and the default timeout, a rise from 10 to 100 ms fails over half of them, until the
