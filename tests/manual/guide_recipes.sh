@@ -54,6 +54,18 @@ wait "$caller"
 diff errors /dev/null
 grep '^cached' waiter
 
+# Only errors that have lasted for two seconds are an outage, however long the caller has waited before. Computing takes half a second.
+ask 0 set rl:cache:troubled rival px 600000
+"$stampede" "${SERVER_URLS[0]}" troubled >waiter 2>errors &
+caller=$!
+sleep 1
+failing_since=$(date +%s%3N)
+ask 0 acl setuser default -@scripting -set
+wait "$caller"
+[ $(($(date +%s%3N) - failing_since)) -ge 2450 ]
+ask 0 acl setuser default +@all
+grep '^computed' waiter
+
 # Without a server, a hit is served and a miss is computed.
 "$stampede" "unix://$PWD/absent" entry | grep '^cached'
 "$stampede" "unix://$PWD/absent" missing 2>errors | grep '^computed'
