@@ -127,6 +127,32 @@ static void stop_contenders(void)
         pthread_join(contenders.threads[--contenders.count], NULL);
 }
 
+static void *try_once(void *ret_status)
+{
+    static atomic_int next;
+    char name[32];
+    rl_lock *lock;
+    snprintf(name, sizeof name, "own-%d", next++);
+    *(int *)ret_status = rl_acquire(client, name, 60000, 0, &lock);
+    rl_lock_free(lock);
+    return NULL;
+}
+
+/* Each thread tries a lock of its own. Returns how many of them have had RL_E_NO_QUORUM. */
+static int try_at_once(long long count)
+{
+    pthread_t threads[MAX_THREADS];
+    int statuses[MAX_THREADS], failed = 0;
+    for (int i = 0; i < count; i++)
+        if (pthread_create(&threads[i], NULL, try_once, &statuses[i]) != 0)
+            abort();
+    for (int i = 0; i < count; i++) {
+        pthread_join(threads[i], NULL);
+        failed += statuses[i] == RL_E_NO_QUORUM;
+    }
+    return failed;
+}
+
 /* acquire NAME TTL WAIT */
 static int acquire(char *words)
 {
@@ -260,6 +286,8 @@ static int obey(char *words)
         status = run_cycles(next_number(&words));
     } else if (strcmp(command, "contend") == 0) {
         start_contenders(words);
+    } else if (strcmp(command, "try-at-once") == 0) {
+        status = try_at_once(next_number(&words));
     } else if (strcmp(command, "loop") == 0) {
         status = pthread_create(&contenders.threads[contenders.count++], NULL, loop, NULL);
     } else if (strcmp(command, "stop") == 0) {
