@@ -2,7 +2,7 @@
 /* crowd.c - how often a lock is granted while most of its callers give up, as the requests of a web service do under load.
  *
  * The servers are distant, since a turn is wasted when its waiter leaves while the news is on its way. Lite is the baseline: it polls,
- * so it has no turns to waste.
+ * so it has no turns to waste, and it is plain Redlock, whose try-locks split the vote on several servers.
  */
 #include "bench.h"
 #include "relay.h"
@@ -274,6 +274,7 @@ static void crowds_on(struct bench *bench, int nodes_count)
         {.kind = PERMIT, .giving_up = TRIES_ONCE},
         {.kind = MULTI_LOCK, .giving_up = TIMES_OUT},
         {.kind = MULTI_LOCK, .giving_up = CANCELS},
+        {.kind = MULTI_LOCK, .giving_up = TRIES_ONCE},
         {.kind = WRITER_OR_READER, .giving_up = TIMES_OUT},
         {.kind = WRITER_OR_READER, .giving_up = CANCELS},
     };
@@ -296,12 +297,12 @@ void scenario_crowd(struct bench *bench)
 {
     struct rlimit files;
 
-    if (getrlimit(RLIMIT_NOFILE, &files) == 0) { /* 256 clients of three servers need more than the usual 1,024. */
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) { /* 256 clients of several servers need more than the usual 1,024. */
         files.rlim_cur = files.rlim_max;
         (void)setrlimit(RLIMIT_NOFILE, &files);
     }
     unpin();
-    for (int count = 1; count <= 3; count += 2) {
+    for (int count = 1; count <= 5; count += 2) {
         if (wanted(bench, count))
             crowds_on(bench, count);
     }

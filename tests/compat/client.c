@@ -17,7 +17,8 @@
  * Tokens come from the quorum, or with FENCE_NODE=POSITION in the environment from that server. MODE=shared or MODE=permit
  * asks for a read lock or one of PERMITS, by default 1 (0.3), and WITH=NAME for that name, too, by rl_acquire_all (0.2). TTL_MS sets the ttl,
  * MAX_TTL_MS and TRUST those options (0.2), and KEEP_WAITING=1 rl_request.keep_waiting. With GIVE_UP_MS, a contender waits only so
- * long, appends "gave up", and asks again. With PERMITS, it appends its permit in place of FENCE. */
+ * long, appends "gave up", and asks again. With PERMITS, it appends its permit in place of FENCE. With SIDE, it also appends
+ * "won SIDE" in each turn. */
 #include <redlatch.h>
 #include <redlatch_event.h>
 
@@ -109,6 +110,8 @@ static int acquire_impatiently(rl_client *client, const char *name, int journal,
         if (rc != RL_BUSY && rc != RL_E_NO_QUORUM)
             return rc;
         dprintf(journal, "gave up\n");
+        if (!setting("GIVE_UP_MS", 0)) /* A try-lock has not paused by itself. */
+            usleep((useconds_t)getpid() % REST_US + REST_US);
     }
 }
 
@@ -117,12 +120,15 @@ static int contend(rl_client *client, const char *name, const char *path, long t
     int journal = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600), rc = journal < 0 ? RL_E_INVALID : RL_OK;
 
     for (rl_lock *lock; rc == RL_OK && turns > 0; turns--) {
-        rc = setting("GIVE_UP_MS", 0) ? acquire_impatiently(client, name, journal, &lock) : acquire(client, name, LONG_MS, &lock);
+        rc = setting("GIVE_UP_MS", -1) >= 0 ? acquire_impatiently(client, name, journal, &lock)
+                                            : acquire(client, name, LONG_MS, &lock);
         if (rc != RL_OK)
             break;
         long long turn = setting("PERMITS", 0) ? strtoll(strchr(rl_lock_token(lock), '/') + 1, NULL, 10) : rl_lock_fence(lock);
 
         dprintf(journal, "in %lld\n", turn);
+        if (setting("SIDE", 0))
+            dprintf(journal, "won %ld\n", setting("SIDE", 0));
         usleep(SECTION_US);
         dprintf(journal, "out %lld\n", turn);
         rc = rl_release(lock);

@@ -2,6 +2,7 @@
 /* lite_client.c - a program written against the lite edition of 1.1.6. It uses every function and option.
  *
  * usage: lite_client URLS hold|turn NAME [FENCE-NODE]
+ *        lite_client URLS try NAME       keeps trying the lock, and appends to standard output what client.c's contenders do
  * Prints the status and the fencing token; "turn" also extends and releases. MAX_TTL_MS in the environment sets that
  * option and the ttl, and TRUST that option. */
 #include "redlatch_lite.h"
@@ -10,12 +11,34 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static long setting(const char *variable, long otherwise)
 {
     const char *value = getenv(variable); /* NOLINT(concurrency-mt-unsafe): there is one thread */
 
     return value ? strtol(value, NULL, 10) : otherwise;
+}
+
+static int keep_trying(rl_client *client, const char *name, int64_t ttl_ms)
+{
+    enum { SECTION_US = 500, REST_US = 3000 };
+    int status = RL_OK;
+
+    while (status == RL_OK || status == RL_BUSY || status == RL_E_NO_QUORUM) {
+        rl_lock *lock;
+
+        status = rl_acquire(client, name, ttl_ms, 0, &lock);
+        if (status == RL_OK) {
+            dprintf(STDOUT_FILENO, "in %lld\nwon %ld\n", (long long)rl_lock_fence(lock), setting("SIDE", 0));
+            usleep(SECTION_US);
+            dprintf(STDOUT_FILENO, "out %lld\n", (long long)rl_lock_fence(lock));
+            status = rl_release(lock);
+        }
+        usleep((useconds_t)getpid() % REST_US + REST_US);
+    }
+    rl_client_free(client);
+    return 1;
 }
 
 int main(int argc, char **argv)
@@ -36,6 +59,8 @@ int main(int argc, char **argv)
     options.trust = (uint32_t)setting("TRUST", RL_TRUST_AUTO);
     if (argc < 4 || rl_client_new(argv[1], &options, &client, &error_at) != RL_OK)
         return 2;
+    if (!strcmp(argv[2], "try"))
+        return keep_trying(client, argv[3], options.max_ttl_ms);
     int status = rl_acquire(client, argv[3], options.max_ttl_ms, 0, &lock);
     long long fence = status == RL_OK && rl_lock_remaining_ms(lock) > 0 ? rl_lock_fence(lock) : 0;
     bool whole_turn = !strcmp(argv[2], "turn");

@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: MIT
 """The first promise, for the lite edition: a project copies the new files over its old ones, and runs beside older clients."""
 
+import collections
+import contextlib
 import itertools
 import types
 
 from deployments import Servers
 from mixed import BUSY, HOUR_US, OK, contend, fence_of_a_turn, grace_status, put_counters_ahead
-from processes import eventually, expect, expect_equal, once, output
+from processes import background, eventually, expect, expect_equal, once, output
 from programs import constants_keep_their_values
+from proxy import Proxy
 from redis_server import ask
 from version import HERE, vouched
 
@@ -114,4 +117,27 @@ def canaries_after_evictions(old, new):
             expect_equal(servers.canaries(), restamped, "the canary after its grace period")
 
 
-CHECKS = [lite_programs_run, lite_shares_its_data, lite_with_another_fence_node, canaries_after_evictions]
+def crowd_of_try_locks(old, new):
+    """S4.23. New clients take a contended lock in order, while the release's and lite's ask all servers at once. No side starves."""
+    sides, turns = {"1": "new", "2": "released", "3": "lite"}, 15
+    with vouched(old, Servers(3)) as servers, contextlib.ExitStack() as stack:
+        journal = servers.directory / "journal"
+        journal.touch()
+        far = [Proxy(stack, member, delay=0.002).url for member in servers.members]
+        for near, member in enumerate(servers.members):
+            urls = ",".join([*far[:near], member.url, *far[near + 1 :]])
+            for side, version in ("1", new), ("2", old):
+                env = {"GIVE_UP_MS": "0", "SIDE": side}
+                stack.enter_context(version.start_client(urls, "contend", "job", journal, 10**9, env=env))
+            stack.enter_context(background("sh", "-c", 'exec "$0" "$1" try job >>"$2"', lite_client(new), urls, journal, env={"SIDE": "3"}))
+        for side, name in sides.items():
+            eventually(lambda side=side: journal.read_text().count(f"won {side}") >= turns, f"{turns} turns of the {name} clients")
+        lines = journal.read_text().splitlines()
+    print("turns:", dict(collections.Counter(sides[line[4:]] for line in lines if line.startswith("won "))))
+    sections = [line for line in lines if line.startswith(("in ", "out "))]
+    fences = [int(line.split()[1]) for line in sections[::2]]
+    expect(sections == [f"{word} {fence}" for fence in fences for word in ("in", "out")][: len(sections)], "two clients held the lock")
+    expect_equal(fences, sorted(set(fences)), "the tokens")
+
+
+CHECKS = [lite_programs_run, lite_shares_its_data, lite_with_another_fence_node, canaries_after_evictions, crowd_of_try_locks]

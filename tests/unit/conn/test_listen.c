@@ -130,8 +130,8 @@ static void words_stand_between_answers(void **state)
     wait_for("b");
     receive(SUBSCRIBED SAID(4, "go 1") ":1\r\n" SAID(6, "next 2") SAID(22, "look 18446744073709551") ":0\r\n");
     expect_log("go-1 a:1 next-2 look-18446744073709551 b:0");
-    receive(SAID(5, "go 12"));
-    expect_log("go-12");
+    receive(SAID(5, "go 12") SAID(8, "look 3 1"));
+    expect_log("go-12 look-3-passed");
     end();
 }
 
@@ -144,6 +144,8 @@ static void other_pushes_are_passed_over(void **state)
         SAID(4, "go x"),
         SAID(5, "go 1 "),
         SAID(4, "GO 1"),
+        SAID(8, "look 1 2"),
+        SAID(8, "next 1 1"),
         SAID(5, "go -1"),
         SAID(26, "go 99999999999999999999999"),
         SAID(9, "yours 1 t"),
