@@ -307,6 +307,7 @@ static void scripts_are_flushed(void **state)
     (void)state;
     rl_client *client = warm(p.urls);
     rl_lock *lock = kept(client, "job", lease());
+    UNTIL(ts_calls(P1, "script|load") && ts_calls(P2, "script|load")); /* The first renewal brings its script. */
     for (int i = 0; i < 4; i++) {
         int64_t before = ts_calls(P1, "eval") + ts_calls(P2, "eval");
         for (int j = 0; j < 3; j++)
