@@ -5,15 +5,16 @@
 /* In the script, `cross A B OPTION...` holds A, and asks for B once another run holds that. $dir/A gets its messages and exit status. */
 static void script_prints(const char *script, const char *expected)
 {
-    static const char prelude[] = "export dir=$(mktemp -d); trap 'rm -r $dir' EXIT\n"
-                                  "cross() {\n"
-                                  "  $TOOL run --label \"on $1\" $mode \"$1\" bash -c 'touch \"$dir/$0.held\"; until [ -e "
-                                  "\"$dir/$1.held\" ]; do sleep 0.02; done\n"
-                                  "    $TOOL run \"${@:2}\" \"$1\" true' \"$@\" >\"$dir/$1\" 2>&1; echo $? >>\"$dir/$1\"\n"
-                                  "}\n"
-                                  "await() { until \"${@:2}\" | grep -q \"$1\"; do sleep 0.05; done; }\n"
-                                  "tidy() { sed -E 's/\\([0-9a-f]{16}\\) //g'; }\n"
-                                  "eval \"$0\"";
+    static const char prelude[] =
+        "export dir=$(mktemp -d); trap 'rm -r $dir' EXIT\n"
+        "cross() {\n"
+        "  $TOOL run --label \"${label:-on $1}\" $mode \"$1\" bash -c 'touch \"$dir/$0.held\"; until [ -e "
+        "\"$dir/$1.held\" ]; do sleep 0.02; done\n"
+        "    $TOOL run \"${@:2}\" \"$1\" true' \"$@\" >\"$dir/$1\" 2>&1; echo $? >>\"$dir/$1\"\n"
+        "}\n"
+        "await() { until \"${@:2}\" | grep -q \"$1\"; do sleep 0.05; done; }\n"
+        "tidy() { sed -E 's/\\([0-9a-f]{16}\\) //g'; }\n"
+        "eval \"$0\"";
 
     output_of((const char *[]){"timeout", "50", "bash", "-c", prelude, script, NULL});
     ts_check(strcmp(output, expected) == 0, "printed:\n%s\ninstead of:\n%s", output, expected);
@@ -50,6 +51,19 @@ static void by_default_both_report_and_status_marks_the_cycle(void **state)
         "\"waits_for\":\"f\",\"deadlocked\":1\n");
 }
 
+/* The second name is too long for the record of a wait, which has room for 95 bytes, with three for each that is not ASCII. */
+static void json_has_the_awaited_name_as_it_was_given(void **state)
+{
+    (void)state;
+    script_prints("label=ascii short='1%41\\ä' long=$(printf 'ä%.0s' {1..20})\n"
+                  "cross \"$short\" $long -w 40s & cross $long \"$short\" -w 40s &\n"
+                  "for name in $long \"$short\"; do\n"
+                  "  await DEADLOCK $TOOL status \"$name\"; $TOOL status --json \"$name\" | grep -o '\"waits_for[^,]*'\n"
+                  "done\n"
+                  "$TOOL break -y --id $($TOOL status $long | grep -oE '[0-9a-f]{16}' | head -1) $long; wait",
+                  "\"waits_for\":\"1%41\\\\ä\"\n\"waits_for\":\"äääääääääääääää\"\n");
+}
+
 /* The environment is left from a run of g that has ended. Another client holds g now, and waits for nothing. */
 static void a_former_enclosing_run_closes_no_cycle(void **state)
 {
@@ -63,4 +77,5 @@ static void a_former_enclosing_run_closes_no_cycle(void **state)
 }
 
 TOOL_MAIN(4, "tool_deadlock", ts_test(one_of_two_gives_up), ts_test(only_a_run_with_the_option_gives_up),
-          ts_test(by_default_both_report_and_status_marks_the_cycle), ts_test(a_former_enclosing_run_closes_no_cycle))
+          ts_test(by_default_both_report_and_status_marks_the_cycle), ts_test(json_has_the_awaited_name_as_it_was_given),
+          ts_test(a_former_enclosing_run_closes_no_cycle))

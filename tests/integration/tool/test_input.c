@@ -417,6 +417,8 @@ static void text_stays_text(void **state)
     expect(0, shown, "status", name);
     expect(75, shown, "wait", "-w", "0", name);
     expect(75, "busy holder=\"x\\x22 left_ms=0\\x5c\" left_ms=-1\n", "run", "-q", "-n", "--status-fd", "1", name, "true");
+    expect(0, "\"holder\":\"x\\\" left_ms=0\\\\\",\"id\"", "status", "--json", name);
+    ts_equal(count_in_output("\"holder\":\"x\\\" left_ms=0\\\\\""), 2);
     expect(1, "\"name\":\"\\u009b\"", "status", "--json", "\xc2\x9b");
     struct tool terminal = start_on_terminal(TOOL, "run", name, "true");
     await_text(&terminal, " for a\\x1b[2J"); /* the rest gives way to the holder */

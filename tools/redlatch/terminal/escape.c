@@ -36,6 +36,16 @@ size_t utf8_decode(const char *at, size_t left, uint32_t *ret_code)
     return length;
 }
 
+size_t utf8_without_stump(const char *text, size_t length)
+{
+    uint32_t code;
+
+    for (size_t tail = 1; tail < 4 && tail <= length; tail++)
+        if ((unsigned char)text[length - tail] >= 0xc0)
+            return utf8_decode(text + length - tail, tail, &code) ? length : length - tail;
+    return length;
+}
+
 static bool is_control(uint32_t code)
 {
     return code < ' ' || (code >= 0x7f && code < 0xa0) || (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
@@ -93,6 +103,18 @@ void unescape(char *text)
             *text = (char)strtol((char[]){from[2], from[3], '\0'}, NULL, 16);
         from += escaped ? ESCAPE_LENGTH : 1;
     }
+}
+
+size_t unescape_name(char *to, const char *name)
+{
+    size_t length = 0;
+
+    for (; *name; length++) {
+        bool escaped = name[0] == '%' && name[1] && name[2];
+        to[length] = (char)(escaped ? strtol((char[]){name[1], name[2], '\0'}, NULL, 16) : *name);
+        name += escaped ? strlen("%hh") : 1;
+    }
+    return length;
 }
 
 static locale_t utf8; /* without it, every character counts as one column */
