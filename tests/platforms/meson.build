@@ -5,6 +5,7 @@ rows = {
   'compilers': {'suite': 'compilers', 'command': files('compilers.sh'), 'seconds': 1600},
   'one_file': {'suite': 'one_file', 'command': files('amalgamation/run.sh'), 'seconds': 900},
   'package': {'suite': 'package', 'command': files('package.sh'), 'seconds': 2000},
+  'parents': {'suite': 'package', 'command': files('parents.sh'), 'seconds': 300},
   'cross': {'suite': 'cross', 'command': files('cross.sh'), 'args': 'build/cross', 'seconds': 2400},
   'toolchain': {'suite': 'toolchain', 'command': files('toolchain.sh'), 'seconds': 1500},
   'debian13': {'suite': 'debian13', 'command': files('debian13.sh'), 'seconds': 2400},
