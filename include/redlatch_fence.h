@@ -49,7 +49,8 @@ RL_API int64_t rl_lock_fence(const rl_lock *lock);
  *
  * While the designated server is down, held locks can still be extended, but an acquisition of a
  * free lock gives RL_E_NO_QUORUM. Such a failing attempt appears briefly as a holder, or as a
- * leader with term 0, so a rival can get RL_BUSY instead. */
+ * leader with term 0, so a rival can get RL_BUSY instead. Of rivals that all ask at once, at least
+ * one gets the error. */
 
 /* Checks a fencing token and writes a Redis key in one step. All writers of the key must use these
  * calls. For other stores, see docs/fencing.md.
