@@ -3,6 +3,7 @@
 #include "api/held.h"
 
 #include "os/port.h"
+#include "os/thread_id.h"
 
 /* One name of a lock on several. The entries of a lock are one allocation, which lock->held_names points to. */
 struct rli_held_name {
@@ -54,6 +55,7 @@ RLI_COLD static void remove_several(struct rli_held *held, rl_lock *lock)
 
 void rli_held_add(struct rli_held *held, rl_lock *lock)
 {
+    lock->taker = (uint32_t)rli_thread_id();
     if (rli_lock_type(lock)->several_names)
         add_several(held, lock);
     else
@@ -73,6 +75,11 @@ static bool holds(const rl_lock *lock, const char *key, size_t key_len, rli_inst
     return rli_lock_is_on(lock, key, key_len) && rli_lock_valid_until(lock) > now;
 }
 
+bool rli_held_by_this_thread(const rl_lock *lock)
+{
+    return lock && lock->taker == (uint32_t)rli_thread_id();
+}
+
 const rl_lock *rli_held_contains(const struct rli_held *held, const char *key, size_t key_len, rli_instant now,
                                  size_t *ret_compared)
 {
@@ -81,10 +88,12 @@ const rl_lock *rli_held_contains(const struct rli_held *held, const char *key, s
     const rl_lock *found = NULL;
 
     *ret_compared = 0;
-    for (entry = rli_hash_chain(&held->single, hash); entry && !found; entry = entry->next, ++*ret_compared)
-        found = holds(lock_at(entry), key, key_len, now) ? lock_at(entry) : NULL;
-    for (entry = rli_hash_chain(&held->several, hash); entry && !found; entry = entry->next, ++*ret_compared)
-        found = holds(name_at(entry)->lock, key, key_len, now) ? name_at(entry)->lock : NULL;
+    for (entry = rli_hash_chain(&held->single, hash); entry && !rli_held_by_this_thread(found);
+         entry = entry->next, ++*ret_compared)
+        found = holds(lock_at(entry), key, key_len, now) ? lock_at(entry) : found;
+    for (entry = rli_hash_chain(&held->several, hash); entry && !rli_held_by_this_thread(found);
+         entry = entry->next, ++*ret_compared)
+        found = holds(name_at(entry)->lock, key, key_len, now) ? name_at(entry)->lock : found;
     return found;
 }
 

@@ -15,7 +15,11 @@ struct rli_held { /* all 0: empty */
 void rli_held_add(struct rli_held *held, rl_lock *lock);
 void rli_held_remove(struct rli_held *held, rl_lock *lock);
 
-/* Returns a handle on that key that is valid at `now`, or NULL. *ret_compared: how many handles were looked at. */
+/* Has the calling thread taken this lock, which may be NULL? */
+RLI_COLD bool rli_held_by_this_thread(const rl_lock *lock);
+
+/* Returns a handle on that key that is valid at `now`, or NULL. Of several readers, it prefers one of the calling thread.
+ * *ret_compared: how many handles were looked at. */
 RLI_COLD const rl_lock *rli_held_contains(const struct rli_held *held, const char *key, size_t key_len, rli_instant now,
                                           size_t *ret_compared);
 

@@ -207,6 +207,39 @@ static void who_waits_for_oneself_is_told(void **state)
     rl_report_free(report);
 }
 
+struct asker {
+    rl_client *client;
+    rl_report *report;
+    int status;
+};
+
+static void *ask_for_seat(void *argument)
+{
+    struct asker *asker = argument;
+
+    asker->status = refused(asker->client, "seat", LONG, 0, asker->report);
+    return NULL;
+}
+
+static void another_thread_is_not_told_of_reentry(void **state)
+{
+    (void)state;
+    struct asker asker = {.client = patient(ts_server_url(P1)), .report = new_report()};
+    rl_lock *lock = taken(asker.client, "seat", LONG);
+    pthread_t thread;
+
+    ts_equal(pthread_create(&thread, NULL, ask_for_seat, &asker), 0);
+    ts_equal(pthread_join(thread, NULL), 0);
+    ts_equal(asker.status, RL_BUSY);
+    ts_check(!strstr(said(asker.report, 0).text, "owner"), "%s", said(asker.report, 0).text);
+    check_said(asker.report, 0, RL_NODE_HELD_BY_OTHER, "another thread");
+    ask_for_seat(&asker);
+    check_said(asker.report, 0, RL_NODE_HELD_BY_OTHER, "not re-entrant without request.owner");
+    ts_equal(rl_release(lock), RL_OK);
+    rl_client_free(asker.client);
+    rl_report_free(asker.report);
+}
+
 /* The report of who has waited in vain names the holder, with the same id on all nodes. */
 static void busy_names_the_holder(void **state)
 {
@@ -305,6 +338,7 @@ int main(void)
         REAL_TEST(looking_needs_no_right_to_write),
         REAL_TEST(all_locks_are_found),
         REAL_TEST(who_waits_for_oneself_is_told),
+        REAL_TEST(another_thread_is_not_told_of_reentry),
         REAL_TEST(busy_names_the_holder),
         REAL_TEST(who_waits_behind_another_is_told),
     };
