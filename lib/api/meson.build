@@ -13,6 +13,7 @@ redlatch_sources += files(
   'loss_cause.c',
   'lost.c',
   'report.c',
+  'report_grace.c',
   'report_text.c',
   'status.c',
 )

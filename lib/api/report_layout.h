@@ -20,7 +20,7 @@ struct rl_report {
     int fault; /* enum rl_fault: why the call was refused */
     bool checked;
     bool guesses_grace; /* the time left of a grace period rests on a guessed ttl */
-    int64_t free_in_ms;
+    int64_t free_in_ms, grace_ms;
     char cause[RLI_REPORT_CAUSE];
     struct {
         int outcome, sys_errno;

@@ -13,9 +13,9 @@
 static const char *kind_of(uint32_t kind)
 {
     static const char *const kinds[] = {
-        "acquired",           "not_acquired", "attempt", "extended", "renewed",   "jeopardy", "recovered",       "lost",
-        "released",           "freed",        "own",     "node_up",  "node_down", "election", "primary_changed", "mixed_ttls",
-        "unlisted_sentinels", "deadlock",
+        "acquired",           "not_acquired", "attempt",      "extended", "renewed",   "jeopardy", "recovered",       "lost",
+        "released",           "freed",        "own",          "node_up",  "node_down", "election", "primary_changed", "mixed_ttls",
+        "unlisted_sentinels", "deadlock",     "grace_period",
     };
     size_t i = kind ? (size_t)__builtin_ctz(kind) : 32;
     return i < sizeof kinds / sizeof *kinds ? kinds[i] : "unknown";
@@ -98,7 +98,7 @@ size_t rl_log_text(const rl_log_record *record, char *buffer, size_t size)
 {
     enum {
         HAS_RESULT = RL_LOG_ACQUIRED | RL_LOG_NOT_ACQUIRED | RL_LOG_EXTENDED | RL_LOG_RELEASED,
-        OF_NODE = RL_LOG_NODE_UP | RL_LOG_NODE_DOWN | RL_LOG_PRIMARY_CHANGED | RL_LOG_UNLISTED_SENTINELS
+        OF_NODE = RL_LOG_NODE_UP | RL_LOG_NODE_DOWN | RL_LOG_PRIMARY_CHANGED | RL_LOG_UNLISTED_SENTINELS | RL_LOG_GRACE_PERIOD
     };
     struct rli_line line = {.at = buffer, .room = size};
 
@@ -125,6 +125,8 @@ size_t rl_log_text(const rl_log_record *record, char *buffer, size_t size)
     add_number(&line, ",\"attempt\":", record->attempt);
     if (record->remaining_ns)
         add_ms(&line, ",\"remaining_ms\":", record->remaining_ns);
+    if (record->kind == RL_LOG_GRACE_PERIOD && record->size > offsetof(rl_log_record, hint)) /* Programs before 3.2 have no hint. */
+        add_string(&line, ",\"cause\":", record->hint == RL_HINT_EVICTION ? "eviction" : "data_loss");
     add_number(&line, ",\"fence\":", record->fence);
     add_number(&line, ",\"errno\":", record->sys_errno);
     add_number(&line, ",\"sentinels\":", record->sentinels);

@@ -262,7 +262,14 @@ for document in "${documents[@]}"; do
         ;;
     docs/fencing.md) prints "$document" 'token [0-9]{16}' ;;
     docs/cli.md) prints "$document" deploying 'nobody is deploying' 'token [0-9]+' 'mailer is running' ;;
-    docs/operations.md) prints "$document" 'rl:invoice-42' '[0-9a-f]{32}:.*' '[0-9]{3,4}' 'the holder exited with 79' 'redlatch_locks_held 0' ;;
+    docs/operations.md)
+        prints "$document" 'rl:invoice-42' '[0-9a-f]{32}:.*' '[0-9]{3,4}' 'the holder exited with 79' 'redlatch_locks_held 0'
+        ! grep -q Retry-After "$work/printed" || complain "$document: Retry-After is printed without a grace period"
+        # shellcheck disable=SC2086 # the address is two words
+        command redis-cli ${SERVER_CLI[0]} flushall >/dev/null
+        (cd "$work/tree" && run_c "$(grep -l Retry-After "$work"/blocks/*.c)") >"$work/printed" 2>&1 || true
+        prints "$document" 'Retry-After: (2[0-9]|3[01])'
+        ;;
     docs/servers.md) prints "$document" ok ;;
     esac
 done

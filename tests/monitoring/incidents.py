@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import recipes
 import replay
-from fleet import Fleet, ask, eventually, ports
+from fleet import Fleet, ask, eventually, output, ports
 
 # isort: split
 from cases import Case, run_cases
@@ -147,13 +147,38 @@ def hot_lock(fleet):
         fleet.service("lock a 200 300")
 
 
-def grace_period(fleet):
+def grace_period(fleet, wait_ms=0):
     servers = fleet.servers(1)
     for name in "ab":
-        fleet.service(f"lock {name} 0 0")
+        fleet.service(f"lock {name} {wait_ms} 0")
     yield
     servers.restart()
     fleet.service(job=None).do("lock cron 0 0")
+
+
+def waiter_beside_flushed_servers(fleet, flushed):
+    """Of three servers, two in a grace period are in the waiter's way. With one, it is still the holder."""
+    servers = fleet.servers(3)
+    waiter = fleet.service("lock other 0 0")
+    yield
+    hold(fleet, "a")
+    for socket in servers.sockets[:flushed]:
+        ask(socket, "FLUSHALL")
+    output(fleet.tool_path, "doctor", "--quiet", "--samples=1", "--node-timeout=30s", "--urls", fleet.urls)
+    eventually(lambda: waiter.do("lock other 0 0") or waiter.value("node_shards_in_grace") == flushed, "the grace periods")
+    waiter.do("hang a")
+    waiter.await_value("acquires_waiting", 1)
+
+
+def split_votes(fleet):
+    """Each server has the key of another client."""
+    servers = fleet.servers(3)
+    for name in "ab":
+        fleet.service(f"lock {name} 20 0")
+    yield
+    for server in servers.members:
+        fleet.urls = server.url
+        hold(fleet, "a")
 
 
 def first_grace_period(fleet):
@@ -215,6 +240,10 @@ def broken_by(command):
     return partial(broken_server, command=command)
 
 
+def fails_with(result):
+    return f'[Failed acquires] and on (result) redlatch_acquires_total{{result="{result}"}}'
+
+
 class Row(NamedTuple):
     name: str
     situation: object
@@ -227,6 +256,8 @@ LED = ("max([Time without a leader]) == 0", "max([Leader changes]) == 0")
 VACANT = ("min([Time without a leader]) > 0.8",)
 ALL_UP = ("sum([Server availability]) == 3",)
 ORDERS_FAIL = '[Failed acquires] and on (group) redlatch_acquires_total{group="orders"}'
+PAUSED = ("[Servers in a grace period] == 1", fails_with("grace_period"), f"absent({fails_with('timeout')})")
+NOT_PAUSED = ("[Servers in a grace period] == 0",)
 ROWS = [
     Row(
         "election without its server",
@@ -246,7 +277,15 @@ ROWS = [
     Row("occasional timeout", partial(hung_holder, waiters=1, other_locks=20), "", ("[Failed acquires] > 0",)),
     Row("busy try-lock", partial(hung_holder, wait_ms=0), "", ("absent([Failed acquires])",)),
     Row("hot lock", hot_lock, "AcquireTimeouts", ("[Contention] > 1",), ("max([Contention]) < 1",)),
-    Row("grace period", grace_period, "LongGracePeriod"),
+    Row("grace period", grace_period, "LongGracePeriod", PAUSED, NOT_PAUSED),
+    Row("grace period with waits", partial(grace_period, wait_ms=20), "LongGracePeriod", PAUSED),
+    Row(
+        "long wait in a grace period",
+        partial(waiter_beside_flushed_servers, flushed=2),
+        "LongWaitInGracePeriod LongGracePeriod LongGracePeriod",
+    ),
+    Row("long wait beside a grace period", partial(waiter_beside_flushed_servers, flushed=1), "LongWait LongGracePeriod"),
+    Row("split votes", split_votes, "SplitVotes", (fails_with("split_vote"),)),
     Row("first grace period", first_grace_period, "ServerForgot"),
     Row("eviction", eviction, "ServerForgot LongGracePeriod"),
     Row("longer lease", longer_lease, "MixedTtls", (ORDERS_FAIL,)),

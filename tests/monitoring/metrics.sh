@@ -20,7 +20,7 @@ sed -nE 's/^\| `(redlatch_[a-z_]+)` \|.*/\1/p' docs/operations.md | sort >"$work
 grep -ohE 'redlatch_[a-z_]+' share/grafana.json share/alerts.yaml | sed -E 's/_(bucket|sum|count)$//' | sort -u >"$work/shown"
 [ -s "$work/told" ] || complain 'the text has no metric'
 # The run has plain URLs, so it must lack these. tool/test_deployments.c finds them behind Sentinel.
-printf 'redlatch_node_%s\n' polls_total polls_failed_total requests_resent_total primary_changes_total shards shards_in_grace |
+printf 'redlatch_node_%s\n' polls_total polls_failed_total requests_resent_total primary_changes_total shards |
     sort -o "$work/told" - "$work/told"
 diff "$work/told" "$work/documented" || complain 'the metrics of a run (<) and those of docs/operations.md (>) differ'
 ! comm -13 "$work/told" "$work/shown" | grep . || complain 'share/ uses these metrics, which do not exist'

@@ -600,6 +600,18 @@ static void a_stop_token_excludes_a_cancel(void **)
 }
 #endif
 
+static void a_report_tells_of_a_grace_period(void **)
+{
+    redlatch::Options options;
+    options.prefix = "new:"; /* Nobody has vouched for it. */
+    options.node_timeout_ms = 5000;
+    Client c = std::move(*Client::open(ts_server_url(server), options));
+    Report report;
+    ts_equal(report.grace().count(), 0);
+    ts_equal(c.acquire("early", 10s, 0s, &report).status(), RL_E_NO_QUORUM);
+    ts_between(report.grace().count(), 1, 31000);
+}
+
 static void readers_exclude_only_the_writer(void **)
 {
     Client c = client();
@@ -728,6 +740,7 @@ int main()
         CPP_TEST(a_stop_token_ends_the_wait_for_a_loss),
         CPP_TEST(a_stop_token_excludes_a_cancel),
 #endif
+        CPP_TEST(a_report_tells_of_a_grace_period),
         CPP_TEST(readers_exclude_only_the_writer),
         CPP_TEST(permits_are_numbered),
         CPP_TEST(an_owner_reenters_its_lock),

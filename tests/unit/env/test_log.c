@@ -263,6 +263,13 @@ static void records_as_json(void **state)
     rl_log_text(&record, text, sizeof text);
     assert_string_equal(text,
                         "{\"time\":\"1970-01-01T00:00:00.000000Z\",\"event\":\"node_down\",\"node\":\"/run/redis\",\"errno\":111}");
+    record = (rl_log_record){
+        .size = sizeof record, .kind = RL_LOG_GRACE_PERIOD, .name = "db:1", .remaining_ns = 2500000000, .hint = RL_HINT_EVICTION};
+    rl_log_text(&record, text, sizeof text);
+    assert_non_null(strstr(text, "\"event\":\"grace_period\",\"node\":\"db:1\",\"remaining_ms\":2500.000,\"cause\":\"eviction\"}"));
+    record.size = offsetof(rl_log_record, hint); /* The struct of 3.1 ends there. */
+    rl_log_text(&record, text, sizeof text);
+    assert_non_null(strstr(text, "2500.000}"));
 }
 
 /* As Redis does it: over one block and two, and about where the length moves to the next. */
