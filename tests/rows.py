@@ -134,11 +134,11 @@ def ci_base():
 
 
 def last_passes():
-    return dict(re.findall(r"(?m)^(\w+) (\w+)$", RECORD.read_text()))
+    return dict(re.findall(r"(?m)^(\w+/\w+) (\w+)$", RECORD.read_text()))
 
 
-def is_due(row):
-    commit = last_passes().get(row.name)
+def is_due(row, suite):
+    commit = last_passes().get(f"{row.name}/{suite.name}")
     if not commit or not is_known(commit):
         return True
     code = [".", ":!docs", ":!*.md", f":!{RECORD}"]
@@ -153,18 +153,18 @@ def clean_commit():
     return None if status.returncode or status.stdout else git("rev-parse", "HEAD").stdout.strip()[:12]
 
 
-def record(row, outcome, commit):
-    """Notes a full pass of a row that began on this commit."""
-    gaps = [gap for gap in outcome.gaps if not any(reason in gap for reason in row.excused)]
-    if outcome.result != "ok":
-        return
-    if gaps or not commit or clean_commit() != commit:
-        outcome.notes.append(f"not recorded in {RECORD}: {gaps[0] if gaps else 'the tree is not one clean commit'}")
-        return
+def record(row, suite, gaps, commit):
+    """Notes the pass of a suite that began on this commit. Returns None, or why it does not count as a full one."""
+    for gap in gaps:
+        if not any(reason in gap for reason in row.excused):
+            return gap
+    if not commit or clean_commit() != commit:
+        return "the tree is not one clean commit"
     with record_lock:
         comments = re.findall(r"(?m)^#.*\n", RECORD.read_text())
-        passes = last_passes() | {row.name: commit}
+        passes = last_passes() | {f"{row.name}/{suite.name}": commit}
         RECORD.write_text("".join(comments + [f"{name} {passes[name]}\n" for name in sorted(passes)]))
+    return None
 
 
 # ---- Selecting -----------------------------------------------------------------------------------------------------------------
@@ -192,10 +192,13 @@ def excluded_by_default():
 
 
 def queues(row, tier):
-    """Yields a suite for each run of meson, and that run's arguments. A test that the row has already run is left out."""
+    """Yields a suite for each run of meson, and that run's arguments. A test that the row has already run is left out.
+
+    Neighbours share a run, except in a full one, where each suite passes or fails by itself."""
 
     def shared(suite):
-        return suite.build, suite.width, suite.skips, suite.without, suite.needs, bool(suite.select)
+        own = suite.name if tier == "all" else ""
+        return own, suite.build, suite.width, suite.skips, suite.without, suite.needs, bool(suite.select)
 
     done = {}
     for _, group in itertools.groupby(row.suites, shared):
@@ -300,21 +303,29 @@ class Run:
         if (suite.skips == "never" and skips) or (suite.skips and is_ci and "skipped" in lines):
             self.outcome.fail(*(f"this must not be skipped: {text}" for text in skips))
 
+    def run_suite(self, suite, arguments):
+        """A full run notes each pass as it comes."""
+        began, before, earlier_gaps = time.monotonic(), self.outcome.counts.copy(), len(self.outcome.gaps)
+        commit = clean_commit() if self.tier == "all" else None
+        self.queue(suite, arguments)
+        counts = self.outcome.counts - before
+        gaps = [f"{name} is not installed" for name in sorted(self.missing.intersection(suite.packages))]
+        if counts["failed"]:
+            print("\n".join([f"---- the end of {self.log}", *self.end_of_log(80), "----\n"]), end="", flush=True)
+        elif self.tier == "all" and (reason := record(self.row, suite, gaps + self.outcome.gaps[earlier_gaps:], commit)):
+            self.outcome.notes.append(f"{suite.name} is not recorded in {RECORD}: {reason}")
+        if len(self.row.suites) > 1:
+            say(f"{self.row.name}: the queue of {suite.name} took {time.monotonic() - began:.0f} s")
+
     def finish(self):
         say(f"{self.row.name}: {' '.join(suite.name for suite in self.row.suites)} ...")
         self.log.write_text("")
         for name in sorted(self.missing.intersection(name for suite in self.row.suites for name in suite.packages)):
             self.outcome.notes.append(f"partly run: {name} is not installed")
-            self.outcome.gaps.append(f"{name} is not installed")
         try:
             if not self.row.server or self.install_server():
                 for suite, arguments in queues(self.row, self.tier):
-                    began, failed = time.monotonic(), self.outcome.counts["failed"]
-                    self.queue(suite, arguments)
-                    if self.outcome.counts["failed"] > failed:
-                        print("\n".join([f"---- the end of {self.log}", *self.end_of_log(80), "----\n"]), end="", flush=True)
-                    if len(self.row.suites) > 1:
-                        say(f"{self.row.name}: the queue of {suite.name} took {time.monotonic() - began:.0f} s")
+                    self.run_suite(suite, arguments)
         except TimeoutError:
             self.outcome.fail("ran out of time", *self.end_of_log(10))
         self.outcome.took = time.monotonic() - self.began
@@ -338,18 +349,15 @@ def stop(*_):
     os._exit(130)  # The lanes must not go on to their next command.
 
 
-def run_rows(rows, tier, recorded):
-    """Returns each row's outcome, by name. The passes of the rows named in `recorded` are noted as they come."""
+def run_rows(rows, tier):
+    """Returns each row's outcome, by name."""
     missing = install_packages(rows)
     outcomes = {row.name: Outcome(Counter(failed=1), causes=["the runner has not finished this row"]) for row in rows}
 
     def run_lane(lane):
         for row in rows:
             if row.lane == lane:
-                commit = clean_commit() if row.name in recorded else None
                 outcomes[row.name] = Run(row, tier, missing).finish()
-                if row.name in recorded:
-                    record(row, outcomes[row.name], commit)
 
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, stop)
@@ -420,9 +428,11 @@ def main():
     if options.due:
         if problem := checkout_problem():
             sys.exit(f"--due compares with the commits in {RECORD}, but {problem}.")
-        table = [row for row in table if is_due(row)]
+        table = [replace(row, suites=[suite for suite in row.suites if is_due(row, suite)]) for row in table]
+    if options.list and options.due:
+        return print("".join(f"{row.name}/{suite.name}\n" for row in table for suite in row.suites), end="")
     if options.list:
-        return print("".join(f"{row.name}\n" for row in table), end="") if options.due else print_list(table)
+        return print_list(table)
     LOGS.mkdir(parents=True, exist_ok=True)
     if options.only:
         subprocess.run(packages_sh('packages_want "${wanted_packages[@]}"'), check=True)
@@ -433,8 +443,7 @@ def main():
     rows = [replace(row, suites=suites) for row in table if (suites := chosen_suites(row, options.names, tier))]
     if options.plan:
         return print_plan(rows, tier)
-    whole = [row.name for row in rows if row in table and tier == "all"]
-    return print_summary(run_rows(rows, tier, whole), tier)
+    return print_summary(run_rows(rows, tier), tier)
 
 
 if __name__ == "__main__":

@@ -129,14 +129,16 @@ def crowd_of_try_locks(old, new):
             for side, version in ("1", new), ("2", old):
                 env = {"GIVE_UP_MS": "0", "SIDE": side}
                 stack.enter_context(version.start_client(urls, "contend", "job", journal, 10**9, env=env))
-            stack.enter_context(background("sh", "-c", 'exec "$0" "$1" try job >>"$2"', lite_client(new), urls, journal, env={"SIDE": "3"}))
+            command = ["sh", "-c", 'exec "$0" "$1" try job >>"$2"', lite_client(new), urls, journal]
+            stack.enter_context(background(*command, env={"SIDE": "3"}))
         for side, name in sides.items():
             eventually(lambda side=side: journal.read_text().count(f"won {side}") >= turns, f"{turns} turns of the {name} clients")
         lines = journal.read_text().splitlines()
     print("turns:", dict(collections.Counter(sides[line[4:]] for line in lines if line.startswith("won "))))
     sections = [line for line in lines if line.startswith(("in ", "out "))]
     fences = [int(line.split()[1]) for line in sections[::2]]
-    expect(sections == [f"{word} {fence}" for fence in fences for word in ("in", "out")][: len(sections)], "two clients held the lock")
+    alternating = [f"{word} {fence}" for fence in fences for word in ("in", "out")]
+    expect(sections == alternating[: len(sections)], "two clients held the lock at once")
     expect_equal(fences, sorted(set(fences)), "the tokens")
 
 

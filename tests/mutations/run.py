@@ -6,6 +6,7 @@ README.md describes the tables. Exit status: 0 all were found, 1 one survived or
 """
 
 import argparse
+import hashlib
 import os
 import queue
 import re
@@ -89,6 +90,10 @@ class Sources:
         return changed
 
 
+def copied_files():
+    return [path for top in COPIED for path in (ROOT / top, *(ROOT / top).rglob("*")) if path.is_file()]
+
+
 class Sandbox:
     """A copy of the tree with its own build. Assertions are off: the test has to find the bug by itself."""
 
@@ -103,12 +108,11 @@ class Sandbox:
 
     def synchronize(self):
         """Copies only the files that differ, so that the build stays incremental."""
-        for top in COPIED:
-            for source in (ROOT / top).rglob("*") if (ROOT / top).is_dir() else [ROOT / top]:
-                copy = self.tree / source.relative_to(ROOT)
-                if source.is_file() and not (copy.exists() and copy.read_bytes() == source.read_bytes()):
-                    copy.parent.mkdir(parents=True, exist_ok=True)
-                    shutil.copy(source, copy)
+        for source in copied_files():
+            copy = self.tree / source.relative_to(ROOT)
+            if not (copy.exists() and copy.read_bytes() == source.read_bytes()):
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(source, copy)
 
     def write(self, texts):
         for path, text in texts.items():
@@ -245,7 +249,27 @@ def stale(mutations, sources):
     return lines
 
 
-def attempt_all(mutations, sources, directory, jobs):
+class Progress:
+    """The mutations that an unfinished run has found. They count only while the sources and tests are what they were then."""
+
+    def __init__(self, directory):
+        digest = hashlib.sha256(os.environ.get("RL_TEST_SERVER", "").encode())
+        for path in sorted(copied_files()):
+            if path != ROOT / "tests/passed.txt" and "__pycache__" not in path.parts:
+                digest.update(f"{path.relative_to(ROOT)}\0".encode() + hashlib.sha256(path.read_bytes()).digest())
+        directory.mkdir(parents=True, exist_ok=True)
+        self.path = directory / f"found-{digest.hexdigest()[:16]}.txt"
+        self.found = set(self.path.read_text().split()) if self.path.exists() else set()
+
+    def note(self, name):
+        with self.path.open("a") as file:
+            file.write(f"{name}\n")
+
+    def forget(self):
+        self.path.unlink(missing_ok=True)
+
+
+def attempt_all(mutations, sources, directory, jobs, on_found):
     """Prints a line for each mutation, and returns the names of those that were not found."""
     (directory / "seeds").mkdir(parents=True, exist_ok=True)
     sandboxes = queue.SimpleQueue()
@@ -256,6 +280,7 @@ def attempt_all(mutations, sources, directory, jobs):
         sandbox = sandboxes.get()
         try:
             print(f"{mutation.name:34} {attempt(mutation, sources, sandbox, directory / 'seeds' / mutation.name)}", flush=True)
+            on_found(mutation.name)
             return True
         except Failure as failure:
             print(f"{mutation.name:34} {failure}", flush=True)
@@ -272,6 +297,7 @@ def main():
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these mutations")
     parser.add_argument("--check", action="store_true", help="only check that each old text occurs exactly once")
     parser.add_argument("--since", metavar="COMMIT", help="only those in functions changed since COMMIT")
+    parser.add_argument("--resume", action="store_true", help="skip those that an unfinished run has found on the same sources")
     parser.add_argument("--build-dir", type=Path, default=ROOT / "build/mutations")
     parser.add_argument("--jobs", type=int, default=1)
     options = parser.parse_args()
@@ -292,9 +318,16 @@ def main():
     if options.since:
         mutations = affected(mutations, options.since)
 
-    missed = attempt_all(mutations, sources, options.build_dir.resolve(), options.jobs)
+    directory = options.build_dir.resolve()
+    progress = Progress(directory)
+    left = [each for each in mutations if not (options.resume and each.name in progress.found)]
+    missed = attempt_all(left, sources, directory, options.jobs, progress.note)
     if missed:
         print("Not found:", *missed)
+    elif options.resume:
+        progress.forget()
+    if len(left) < len(mutations):
+        print(f"note: {len(mutations) - len(left)} mutations were found by an earlier run on the same sources")
     print(f"note: {len(mutations) - len(missed)} of {len(mutations)} mutations found; the tables have {len(known)}")
     return int(bool(missed))
 

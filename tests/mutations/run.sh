@@ -5,4 +5,4 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 [ "${RL_TEST_TIER:-}" != ci ] || exec tests/mutations/run.py --jobs 6 --since "$CI_BASE"
-exec tests/mutations/run.py --jobs 8
+exec tests/mutations/run.py --jobs 8 --resume

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tests/run.sh --ci counts changes from the last release, and fails where it could not check them. A failure or a forbidden skip fails it.
-# --due runs a row until it has passed in full on a clean commit.
+# --due runs a suite until it has passed in full on a clean commit.
 # The real runner works on a small repository, with the real table and a stub in place of meson.
 set -euo pipefail
 command -v git >/dev/null || { echo 'SKIP: git is not installed' && exit 77; }
@@ -72,7 +72,7 @@ SUITE=newest RESULTS='passed\nnote skipped: a_case' gives 1 'valkey failed: .* m
 
 git diff --exit-code # Only --all and --due write the record.
 
-# is_due ROW yes|no
+# is_due ROW/SUITE yes|no
 is_due() {
     local found=no
     if grep -qx "$1" <(tests/run.sh --due --list); then found=yes; fi
@@ -83,24 +83,28 @@ SUITE=threads RESULTS='passed\nskipped\ngap no g++' gives 0 'not recorded.*no g+
 touch untracked
 gives 0 'not recorded.*clean commit' --due tsan
 rm untracked
+is_due tsan/tsan yes
 gives 0 '^default  *ok' --all plain
-is_due tsan yes
-is_due default yes
+is_due default/plain no
+is_due default/smallest yes
+SUITE=lint RESULTS=failed STATUS=1 gives 1 '^builds  *FAILED' --due builds
+[ "$(tests/run.sh --due --list | grep ^builds/)" = builds/lint ] # Its neighbours share its queue in CI.
+gives 0 ' builds: lint \.\.\.' --due builds
 SUITE=real RESULTS='passed\nskipped\ngap envoy is not installed' gives 0 '^bench  *ok' --due
 [ -z "$(tests/run.sh --due --list)" ]
 mkdir -p docs lib/discovery
 touch docs/guide.md
 commit 'The record, and a page'
-is_due default yes
-is_due tsan no
+is_due default/plain yes
+is_due tsan/tsan no
 gives 0 ' default: ' --ci
 if grep topology "$work/said"; then echo 'topology has run although its inputs are unchanged' && exit 1; fi
 touch lib/discovery/discovery.c
 commit 'Failover code'
-is_due tsan yes
+is_due tsan/tsan yes
 gives 0 ' default: .* topology ' --ci
 
-for row in $(tests/run.sh --due --list); do
+for row in $(tests/run.sh --due --list | cut -d/ -f1 | uniq); do
     grep -q "\"$row\"" "$tests/../.github/workflows/ci.yml" || { echo "the weekly workflow lacks the row $row" && exit 1; }
 done
 
