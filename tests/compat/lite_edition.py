@@ -118,7 +118,7 @@ def canaries_after_evictions(old, new):
 
 
 def crowd_of_try_locks(old, new):
-    """S4.23. New clients take a contended lock in order, while the release's and lite's ask all servers at once. No side starves."""
+    """S4.23. New clients use an arbiter, while the release's and lite's ask all servers at once. No side starves."""
     sides, turns = {"1": "new", "2": "released", "3": "lite"}, 15
     with vouched(old, Servers(3)) as servers, contextlib.ExitStack() as stack:
         journal = servers.directory / "journal"

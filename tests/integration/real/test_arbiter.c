@@ -36,9 +36,9 @@ static void await_all_servers(rl_client *client)
 }
 
 /* Returns a client that has met the keys of three rivals. The servers are empty again. */
-static rl_client *after_split(enum kind kind)
+static rl_client *after_split_on(const char *urls, enum kind kind)
 {
-    rl_client *client = patient(p.urls);
+    rl_client *client = patient(urls);
     char token[40];
 
     for (int i = 0; i < p.count; i++) {
@@ -54,6 +54,11 @@ static rl_client *after_split(enum kind kind)
         ts_ok(p.at[i], "CONFIG RESETSTAT");
     }
     return client;
+}
+
+static rl_client *after_split(enum kind kind)
+{
+    return after_split_on(p.urls, kind);
 }
 
 /* The first in the order of S4.13. */
@@ -178,12 +183,33 @@ static void a_hung_or_dead_arbiter_is_passed(void **)
     }
 }
 
+/* The quorum needs a slow server, which has yet to answer the cleanup when the next attempt begins (FC3). It is the arbiter that is
+ * replaced for lagging, or it comes after one with a stale key. */
+static void a_replaced_arbiter_costs_no_vote(void **)
+{
+    for (int is_slow_arbiter = 0; is_slow_arbiter < 2; is_slow_arbiter++) {
+        int arbiter = find_arbiter(), other = (arbiter + 1) % 3, slow = is_slow_arbiter ? arbiter : other;
+        ts_proxy *proxy = ts_proxy_to(p.at[slow]);
+        char urls[256];
+
+        (void)snprintf(urls, sizeof urls, "%s,%s,%s", ts_proxy_url(proxy), ts_server_url(p.at[(slow + 1) % 3]),
+                       ts_server_url(p.at[(slow + 2) % 3]));
+        rl_client *client = after_split_on(urls, MUTEX);
+
+        ts_set_px(p.at[is_slow_arbiter ? other : arbiter], "rl:job", HOLDER, LONG);
+        ts_proxy_fault(proxy, nullptr, 0, TS_DELAY_REPLY, SOON / 2); /* The cleanup waits for a third. */
+        expect(client, MUTEX, RL_OK);
+        rl_client_free(client);
+        ts_proxy_stop(proxy);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         REAL_TEST(a_peek_releases_and_wakes_nothing),         REAL_TEST(the_winner_gets_all_servers),
         REAL_TEST(a_key_on_the_arbiter_alone_blocks_nothing), REAL_TEST(another_librarys_lock_is_busy),
-        REAL_TEST(a_hung_or_dead_arbiter_is_passed),
+        REAL_TEST(a_hung_or_dead_arbiter_is_passed),          REAL_TEST(a_replaced_arbiter_costs_no_vote),
     };
     return REAL_RUN("arbiter", tests);
 }
