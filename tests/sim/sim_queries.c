@@ -25,11 +25,11 @@ static struct user {
     true_time began;
     rl_op *op;
     rl_lock *lock;
-    bool exclusive;
     true_time holds_from, holds_until; /* the lease that it was last told of */
     int64_t delay_ms;                  /* of its release */
     struct rli_found found;
     enum rli_store_policy policy;
+    bool exclusive;
 } users[USERS];
 
 static bool may_vouch, excludes;
