@@ -15,6 +15,11 @@ if build_tool
   rows += {'systemd': systemd + {'about': 'maintenance', 'suite': 'systemd', 'seconds': 1800}}
 endif
 groups += {'about': 'building', 'script': true, 'rows': rows}
+if as_a_whole != []
+  toolchain = '-'.join([cc.get_id(), cc.version(), host_machine.cpu_family()])
+  code_size = {'command': files('code_size.sh'), 'args': [redlatch_shared_lib, toolchain]}
+  groups += {'about': 'building', 'suite': 'counts', 'rows': {'code_size': code_size}}
+endif
 if want_shared
   subdir('foreign')
   subdir('amalgamation')
