@@ -57,11 +57,26 @@ either_library() {
     echo 'ok: with libevent or without: a program built with the one starts on the other'
 }
 
+# A parent project's warnings reach our sources. The one file has all of the library, and takes a second to check.
+parents_warnings() {
+    local warnings=(-Wall -Wextra -Wpedantic -Werror -Walloca -Wcast-qual -Wconversion -Wdate-time -Wdouble-promotion -Wfloat-equal
+        -Wformat=2 -Wformat-signedness -Wimplicit-fallthrough -Winit-self -Wmissing-declarations -Wmissing-format-attribute
+        -Wmissing-prototypes -Wnested-externs -Wold-style-definition -Wpointer-arith -Wredundant-decls -Wshadow
+        -Wsign-conversion -Wstrict-prototypes -Wundef -Wvla -Wwrite-strings "${@:2}")
+
+    "$1" -fsyntax-only "${warnings[@]}" -std=c23 -DRL_WITH_TLS=1 -DRL_WITH_EVENT=1 build/one-file/redlatch.c
+    "$1" -fsyntax-only "${warnings[@]}" -std=c11 lite/redlatch_lite.c
+    echo "ok: both editions pass the warnings that projects commonly add, with $1"
+}
+
+packaging/amalgamate.py build/one-file
+parents_warnings gcc -Wcast-align=strict -Wduplicated-branches -Wduplicated-cond -Wjump-misses-init -Wlogical-op
 tests/builds.sh compile release build.ninja # a new version renames the libraries
 mapfile -t products < <(ninja -C build/release -t query all | awk 'NR > 2 && !/outputs:/ && $1 !~ /^(tests\/|bench\/|meson-)/ { print $1 }')
 tests/builds.sh compile release "${products[@]}"
 outside_the_tree
 if command -v clang-22 >/dev/null; then
+    parents_warnings clang-22 -Wassign-enum -Wcast-align -Wextra-semi -Wloop-analysis -Wnewline-eof -Wshorten-64-to-32 -Wunreachable-code
     tests/builds.sh compile clang
     echo 'ok: clang'
 else
