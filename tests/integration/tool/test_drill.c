@@ -442,7 +442,12 @@ static void interrupted_in_the_grace_period(void **state)
     ts_save(own);
     ts_server_restart(own);
     await_text(&drill, "grace period on");
-    await_rounds(own, 3);
+    await_rounds(own, 4);
+    /* Left to chance, the first estimate of when the period began could be the latest, which no rule would count again. */
+    ts_ok(own, "EVAL %s 1 rl:redlatch-trust 700",
+          "local front, born = redis.call('GET', KEYS[1]):match('(.*:)(%d+)$') "
+          "return redis.call('SET', KEYS[1], front .. string.format('%.0f', born + ARGV[1]))");
+    await_rounds(own, 2);
     interrupt_and_expect(BUSY, "had not resumed");
     ts_in_time(!strstr(strstr(output, "grace period on") + 1, "grace period on"), "one event was counted twice: %s", output);
 }
