@@ -264,18 +264,12 @@ static void compare_sizes(struct bench *bench, const struct nodes *nodes, const 
 static void crowds_on(struct bench *bench, int nodes_count)
 {
     static const struct scene scenes[] = {
-        {.kind = LITE, .giving_up = TIMES_OUT},
-        {.kind = LITE, .giving_up = TRIES_ONCE},
-        {.kind = EXCLUSIVE, .giving_up = TIMES_OUT},
-        {.kind = EXCLUSIVE, .giving_up = CANCELS},
-        {.kind = EXCLUSIVE, .giving_up = TRIES_ONCE},
-        {.kind = PERMIT, .giving_up = TIMES_OUT},
-        {.kind = PERMIT, .giving_up = CANCELS},
-        {.kind = PERMIT, .giving_up = TRIES_ONCE},
-        {.kind = MULTI_LOCK, .giving_up = TIMES_OUT},
-        {.kind = MULTI_LOCK, .giving_up = CANCELS},
-        {.kind = MULTI_LOCK, .giving_up = TRIES_ONCE},
-        {.kind = WRITER_OR_READER, .giving_up = TIMES_OUT},
+        {.kind = LITE, .giving_up = TIMES_OUT},           {.kind = LITE, .giving_up = TRIES_ONCE},
+        {.kind = EXCLUSIVE, .giving_up = TIMES_OUT},      {.kind = EXCLUSIVE, .giving_up = CANCELS},
+        {.kind = EXCLUSIVE, .giving_up = TRIES_ONCE},     {.kind = PERMIT, .giving_up = TIMES_OUT},
+        {.kind = PERMIT, .giving_up = CANCELS},           {.kind = PERMIT, .giving_up = TRIES_ONCE},
+        {.kind = MULTI_LOCK, .giving_up = TIMES_OUT},     {.kind = MULTI_LOCK, .giving_up = CANCELS},
+        {.kind = MULTI_LOCK, .giving_up = TRIES_ONCE},    {.kind = WRITER_OR_READER, .giving_up = TIMES_OUT},
         {.kind = WRITER_OR_READER, .giving_up = CANCELS},
     };
     struct nodes nodes;
