@@ -604,10 +604,10 @@ static void start_node(void)
     node.needed = one_in(4);
     if (!is_primary)
         return;
-    node.role = RLI_ROLE_PRIMARY;
-    node.has_epoch = one_in(2);
-    node.epoch = 1;
-    node.keeps_locks = !one_in(12);
+    node.assigned.role = RLI_ROLE_PRIMARY;
+    node.assigned.has_epoch = one_in(2);
+    node.assigned.epoch = 1;
+    node.assigned.keeps_locks = !one_in(12);
     node.named_id = one_in(8) ? named_id : one_in(2) ? "" : NULL;
     node.target = one_in(8) ? &mapped : NULL;
 }
@@ -671,10 +671,10 @@ static void act(void)
         break;
     case 9: /* A renewal fails, and a poll succeeds. */
         pool.stop_at = fake.now + below(1000) * MS;
-        node.key_named_until = fake.now + RLI_POLL_VALIDITY;
+        node.assigned.key_named_until = fake.now + RLI_POLL_VALIDITY;
         break;
     case 10: /* The canary's slot moves. */
-        if (node.role == RLI_ROLE_PRIMARY && !node.has_epoch && one_in(2))
+        if (node.assigned.role == RLI_ROLE_PRIMARY && !node.assigned.has_epoch && one_in(2))
             rli_node_canary_moved(&node, fake.now);
         break;
     case 11:
