@@ -32,7 +32,7 @@ static void add_node(struct pauses *pauses, const struct rli_op *op, uint32_t vo
 {
     if (rli_node_state(node) != RLI_NODE_READY)
         return;
-    pauses->left[voter] = rli_max(pauses->left[voter], rli_node_pause_left(node, life, now));
+    pauses->left[voter] = rli_max(pauses->left[voter], rli_monitor_pause_left(&node->monitor, life, now));
     pauses->settling = rli_max(pauses->settling, wait_for_token(op, voter, node, now));
 }
 

@@ -474,7 +474,7 @@ static void answered(struct rli_request *request, const struct rli_reply *reply,
 {
     note("answered %td %d", call_of(request) - calls, (int)reply->type);
     if (call_of(request)->is_vouch) {
-        rli_node_vouched(&node, reply);
+        rli_node_vouched(&node, reply, now);
         if (reply->type == RLI_BULK)
             rli_node_hold_back(&node, request);
     } else if (reply->type == RLI_STATUS && request->creates) {
@@ -523,7 +523,7 @@ static void lacks_an_id(struct rli_node *)
 {
     note("no id");
     rli_node_compare_run_ids(&node, one_in(4) ? &node : &twin);
-    note("twin %d", rli_node_is_blind(&twin));
+    note("twin %d", rli_monitor_is_blind(&twin.monitor));
 }
 
 static bool canary_refused(struct rli_node *, rli_instant now)
@@ -570,7 +570,7 @@ static void ask(void)
                                          .sent = RLI_GONE,
                                          .deadline = fake.now + env.terms.node_timeout};
     if (intent >= RLI_INTENT_EXTEND)
-        rli_node_note_life(&node, life);
+        rli_monitor_note_life(&node.monitor, life);
     if (intent == RLI_INTENT_READ && env.trust != RLI_TRUST_ALL)
         note("look %d", rli_node_look_first(&node, fake.now));
     note("send %d", rli_node_send(&node, &call->request, NULL, 0, fake.now));
@@ -635,7 +635,7 @@ static void act_seldom(void)
         twin = node;
         break;
     case 5:
-        rli_node_forbid_copy(&node);
+        rli_monitor_forbid_copy(&node.monitor);
         break;
     default:
         run_short_of_memory();
@@ -701,14 +701,15 @@ static void describe_node(void)
     const char *channel = rli_node_channel(&node);
 
     note_answer("distrusts", rli_node_distrusts(&node, longest_life, now, &answer), &answer);
-    note_answer("may miss holders", rli_node_may_miss_holders(&node, &answer), &answer);
-    note_answer("lacks a vote", rli_node_lacks_vote(&node, &answer), &answer);
-    note("doubts %d, shields %d, exposed %d, vouch %d, moved %d, same %d%d", rli_node_doubts(&node, longest_life, now),
-         rli_node_shields(&node, longest_life, now), rli_node_is_exposed(&node), rli_node_trusts_vouch(&node),
-         rli_node_canary_may_have_moved(&node), rli_node_is_same_server(&node, &twin), rli_node_is_same_server(&twin, &node));
+    note_answer("may miss holders", rli_monitor_may_miss_holders(&node.monitor, &answer), &answer);
+    note_answer("lacks a vote", rli_monitor_lacks_vote(&node.monitor, &answer), &answer);
+    note("doubts %d, shields %d, exposed %d, vouch %d, moved %d, same %d%d", rli_monitor_doubts(&node.monitor, longest_life, now),
+         rli_monitor_shields(&node.monitor, longest_life, now), rli_monitor_is_exposed(&node.monitor),
+         rli_monitor_trusts_vouch(&node.monitor), rli_monitor_canary_may_have_moved(&node.monitor),
+         rli_node_is_same_server(&node, &twin), rli_node_is_same_server(&twin, &node));
     note("settles in %" PRId64 ", hides for %" PRId64 ", lost at %" PRId64 ", elapsed %" PRId64, rli_node_settles_in(&node, now),
          rli_node_hides_holders_for(&node, now), rli_node_lost_at_ms(&node, now), rli_node_grace_elapsed(&node, now));
-    note("hint %d, remark %d: %s", rli_node_grace_hint(&node), rli_node_grace_remark(&node) != NULL,
+    note("hint %d, remark %d: %s", rli_monitor_grace_hint(&node.monitor), rli_monitor_grace_remark(&node.monitor) != NULL,
          rli_node_grace_text(&node, text, now));
     note("state %d, deadline %" PRId64 ", poll since %" PRId64 ", backs off until %" PRId64 ", reconnects at %" PRId64,
          (int)node.state, rli_node_deadline(&node), rli_node_awaits_poll_since(&node), rli_node_backs_off_until(&node),

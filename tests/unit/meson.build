@@ -41,10 +41,13 @@ unit_rows = {
     'options': {'about': 'config'},
     'url': {'about': 'config', 'tags': ['exhaustive']},
   },
+  'monitor': {
+    'canary_state': {'about': 'data_loss'},
+    'monitor': {'about': 'data_loss'},
+  },
   'conn': {
     'batch': {'about': 'connections'},
     'busy': {'about': 'connections'},
-    'canary_state': {'about': 'data_loss'},
     'grace': {'about': 'data_loss'},
     'listen': {'about': 'waiting'},
     'node': {'about': 'connections'},

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_canary_state.c - the invariants of the table in conn/canary_state.c, for every state and every event. */
+/* test_canary_state.c - the invariants of the table in monitor/state.c, for every state and every event. */
 #include "../unit.h"
-#include "conn/canary_state.h"
+#include "monitor/state.h"
 
 static struct rli_trusted after(int from, int event)
 {
