@@ -84,7 +84,7 @@ void rli_batch_merge(struct rli_node *node)
     size_t merged = rli_format(command, end, size);
     assert(merged <= size);
     memcpy(start, end, merged);
-    out->to -= size - merged;
+    rli_out_set_end(out, start + merged);
     node->conn.written -= size - merged;
     batch->first->batch_size = (uint8_t)batch->count;
     for (struct rli_request *request = batch->first; request; request = request->next)

@@ -3,7 +3,8 @@
 #ifndef RLI_CONNECT_H
 #define RLI_CONNECT_H
 
-#include "conn/pipeline.h"
+#include "conn/dialer.h"
+#include "conn/subscription.h"
 
 /* Changes the node's state. The states and their order are described in connect.c. */
 void rli_node_enter(struct rli_node *node, enum rli_node_state state);
@@ -16,19 +17,14 @@ bool rli_node_is_awaited(const struct rli_node *node);         /* do requests wa
 rli_instant rli_node_reconnect_at(const struct rli_node *node);
 void rli_node_reconnect(struct rli_node *node, rli_instant now); /* if that time has come */
 
-/* The end of the back-off. It is shorter for a node that is `needed` for a quorum. */
-rli_instant rli_node_backs_off(const struct rli_node *node, bool needed);
-rli_instant rli_node_backs_off_until(const struct rli_node *node);
-bool rli_node_backing_off(const struct rli_node *node, rli_instant now);
-void rli_node_end_backoff(struct rli_node *node); /* The cause of its last failure may be gone. */
-
 /* The step at which the node's connection, or its attempt at one, stands now. */
 enum rli_connection_step rli_node_step(const struct rli_node *node);
 
 /* ---- Events from the driver ------------------------------------------------------------------ */
 
-void rli_node_resolved(struct rli_node *node, uint32_t count, const char *error, rli_instant now); /* into `addresses` */
-void rli_node_securing(struct rli_node *node, rli_instant now);                                    /* the TLS handshake begins */
+void rli_node_resolved(struct rli_node *node, const struct rli_address *addresses, uint32_t count, const char *error,
+                       rli_instant now);
+void rli_node_securing(struct rli_node *node, rli_instant now); /* the TLS handshake begins */
 void rli_node_connected(struct rli_node *node, rli_instant now);
 void rli_node_failed(struct rli_node *node, int sys_errno, rli_instant now);
 /* The connect callback has connected to `peer`, which may be empty. False: that is not allowed, and the attempt has failed. */

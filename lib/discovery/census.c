@@ -23,7 +23,7 @@ static bool counts(const struct rli_source *first, const struct rli_source *sour
 /* A source that has failed lately, or still owes an earlier poll its answer, is not worth waiting for. */
 static bool is_expected(const struct rli_source *source, uint64_t poll, rli_instant started)
 {
-    return source->named_in == poll && source->done_in != poll && source->asked >= started && !source->node->backoff;
+    return source->named_in == poll && source->done_in != poll && source->asked >= started && !source->node->dialer.backoff;
 }
 
 struct rli_census rli_census_take(const struct rli_source *first, uint64_t poll, rli_instant started)

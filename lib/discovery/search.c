@@ -15,11 +15,11 @@ static void ask_addresses(struct rli_sources *sources, const struct rli_source *
 {
     const struct rli_node *node = seed->node;
 
-    if (node->address_count < 2 || node->state == RLI_NODE_RESOLVING || now > rli_add(node->expires, addresses_last))
+    if (node->dialer.address_count < 2 || node->state == RLI_NODE_RESOLVING || now > rli_add(node->expires, addresses_last))
         return;
-    for (uint32_t i = 0; i < node->address_count; i++) {
-        bool is_the_seed = i == node->address && node->state != RLI_NODE_OFF;
-        struct rli_source *source = is_the_seed ? NULL : rli_sources_at_address(sources, seed, &node->addresses[i]);
+    for (uint32_t i = 0; i < node->dialer.address_count; i++) {
+        bool is_the_seed = i == node->dialer.address && node->state != RLI_NODE_OFF;
+        struct rli_source *source = is_the_seed ? NULL : rli_sources_at_address(sources, seed, &node->dialer.addresses[i]);
 
         if (!source)
             continue;

@@ -378,11 +378,12 @@ static struct rli_node twin; /* This is a copy of the node at an earlier time, a
 
 static void resolve(void)
 {
-    uint32_t count = below(4), first = below(2);
+    struct rli_address addresses[3];
+    uint32_t count = below(COUNT(addresses) + 1), first = below(2);
 
     for (uint32_t i = 0; i < count; i++)
-        fake_address(&node.addresses[i], "10.0.0.1", (uint16_t)(first + i));
-    rli_node_resolved(&node, count, "no such name", fake.now);
+        fake_address(&addresses[i], "10.0.0.1", (uint16_t)(first + i));
+    rli_node_resolved(&node, addresses, count, "no such name", fake.now);
 }
 
 static void do_as_wanted(void)
@@ -398,7 +399,7 @@ static void do_as_wanted(void)
         resolve();
     if (!(want & RLI_WANT_CONNECT))
         return;
-    note("connect to %s", (const char *)node.addresses[node.address].bytes);
+    note("connect to %s", (const char *)node.dialer.addresses[node.dialer.address].bytes);
     if (one_in(url.host[0] == '1' ? 30 : 4))
         rli_node_failed(&node, ECONNREFUSED, fake.now);
     else

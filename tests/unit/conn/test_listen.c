@@ -301,7 +301,7 @@ static void without_hello_it_is_tried_once(void **state)
     rli_node_failed(&alone.node, ECONNREFUSED, fake.now);
     expect_log("hello!unreachable,ECONNREFUSED");
     expect_state(RLI_NODE_OFF);
-    assert_false(alone.node.mute);
+    assert_false(alone.node.subscription.skips_hello);
     end();
 }
 

@@ -201,8 +201,8 @@ static void take_wishes(void)
     if (want & RLI_WANT_RESOLVE && !one_in(20)) {
         uint32_t count = one_in(4) ? 0 : 1 + (uint32_t)draw(3);
         for (uint32_t i = 0; i < count; i++)
-            fake_address(&n->addresses[i], "10.0.0.1", (uint16_t)i);
-        rli_node_resolved(n, count, count ? NULL : "no such host", fake.now);
+            fake_address(&n->dialer.addresses[i], "10.0.0.1", (uint16_t)i);
+        rli_node_resolved(n, n->dialer.addresses, count, count ? NULL : "no such host", fake.now);
     }
     if (!(want & RLI_WANT_CONNECT) || one_in(20))
         return;
