@@ -277,6 +277,65 @@ static void a_late_log_and_the_gauge_show_it(void **state)
     rl_client_free(client);
 }
 
+/* A reply counts as old news after a node timeout, so that has to be shorter than the grace period. */
+static rl_client *logging_briefly(void)
+{
+    rl_options options = options_up_to(TTL);
+
+    options.node_timeout_ms = TTL / 2;
+    rl_client *client = client_with(ts_server_url(P1), &options);
+
+    ts_equal(rl_client_log(client, 100, 0), RL_OK);
+    return client;
+}
+
+/* A caller that obeys the forecast makes no call meanwhile, so the reply that dates the grace period lies unread. Either this client
+ * starts that period, or another one has. */
+static void an_idle_client_tells_no_old_news(void **state)
+{
+    (void)state;
+    for (int is_first = 1; is_first >= 0; is_first--) {
+        rl_client *client = logging_briefly(), *other = logging(ts_server_url(P1), TTL);
+        rl_lock *lock;
+
+        ts_equal(rl_release(taken(client, "seat", TTL)), RL_OK);
+        ts_flush(P1);
+        if (!is_first)
+            ts_equal(rl_client_check(other, NULL), RL_OK);
+        ts_equal(refused(client, "seat", TTL, 0, NULL), RL_E_NO_QUORUM);
+        ts_between(read_log(client).count, is_first, 1);
+        ts_equal(take(other, "seat", TTL, LONG, NULL, &lock), RL_OK);
+        ts_equal(rl_release(lock), RL_OK);
+        for (int64_t end = ts_mono_ms() + SOON; servers_in_grace(client); ts_sleep_ms(10))
+            ts_check(!ts_is_past(end), "the gauge shows a grace period that is over");
+        ts_equal(take(client, "seat", TTL, LONG, NULL, &lock), RL_OK);
+        ts_equal(rl_release(lock), RL_OK);
+        ts_equal(read_log(client).count, 0);
+        rl_client_free(other);
+        rl_client_free(client);
+    }
+}
+
+/* The limit for evictions must not hide the first one. */
+static void an_eviction_is_logged_after_another_loss(void **state)
+{
+    ts_server *cache = ts_server_start((const char *const[]){EVICTING_ARGS, NULL});
+    rl_client *client = logging(ts_server_url(cache), OLD);
+    (void)state;
+
+    ts_flush(cache);
+    ts_equal(rl_client_check(client, NULL), RL_OK);
+    evict(cache, NULL);
+    for (int i = 0; i < 3; i++)
+        ts_equal(refused(client, "seat", TTL, 0, NULL), RL_E_NO_QUORUM);
+    struct grace_log log = read_log(client);
+
+    ts_equal(log.count, 2);
+    ts_equal(log.records[1].hint, RL_HINT_EVICTION);
+    rl_client_free(client);
+    ts_server_stop(cache);
+}
+
 static void a_cache_is_logged_once_in_max_ttl(void **state)
 {
     ts_server *cache = ts_server_start((const char *const[]){EVICTING_ARGS, NULL});
@@ -330,6 +389,8 @@ int main(void)
         REAL_TEST(a_split_vote_has_its_own_result),
         REAL_TEST(the_forecast_counts_as_an_acquire_does),
         REAL_TEST(a_late_log_and_the_gauge_show_it),
+        REAL_TEST(an_idle_client_tells_no_old_news),
+        REAL_TEST(an_eviction_is_logged_after_another_loss),
         REAL_TEST(a_cache_is_logged_once_in_max_ttl),
         REAL_TEST(a_clock_step_is_logged_once),
     };

@@ -75,7 +75,7 @@ static void a_flush_asks_for_a_new_canary(void **)
     assert_int_equal(out.script, RLI_ENROL_REPLACE);
     assert_int_equal(out.old.length, 0);
 
-    rli_monitor_script_sent(&monitor, out.script);
+    rli_monitor_script_sent(&monitor, out.script, rli_now());
     rli_monitor_judge_script(&monitor, reply(NEW " " SERVER_MS), &in, &out);
     assert_int_equal(counts.losses, 1);
     assert_true(check(NEW));
