@@ -25,6 +25,9 @@ enum { RL_MAX_VALUE = 1048576 };               /* the most bytes of a value of r
  * that needs the servers' clocks to be over a second past the last token, read as microseconds.
  * Readers or holders of permits that overlap may have the same token (see rl_lock_permit).
  *
+ * On several servers, the first fenced lock of a new name takes two round trips, in both editions,
+ * since each server starts the name's counter from its own clock.
+ *
  * Returns the token, which is positive, less than RL_MAX_FENCE, and the same for the life of the
  * lock. The result is 0 if no token was asked for, and for NULL. */
 RL_API int64_t rl_lock_fence(const rl_lock *lock);

@@ -57,7 +57,7 @@ extern "C" {
  *     ssl_certfile, ssl_keyfile              rl_tls.cert_file and key_file
  *     ssl_cert_reqs=none, skip_verify=true   RL_TLS_VERIFY_NONE
  *     ssl_check_hostname=false               RL_TLS_VERIFY_CHAIN
- *     trust=cache                            RL_TRUST_CACHE (since 2.1)
+ *     trust=cache                            RL_TRUST_CACHE
  *     trust=all                              no grace periods, for tests on throwaway servers
  * Other clients' parameters for pools, timeouts, retries and the protocol are ignored. Any other
  * parameter is refused, since it might select other keys or servers.
@@ -94,7 +94,7 @@ enum rl_trust {
     RL_TRUST_STRICT = 3,
     /* As RL_TRUST_AUTO, but evictions start no grace period, so an evicted lock can get a second
      * holder. This is for a server that evicts all the time, and would otherwise grant nothing.
-     * Prefer a server with the policy noeviction. Since 2.1. */
+     * Prefer a server with the policy noeviction. */
     RL_TRUST_CACHE = 4
 };
 
