@@ -7,7 +7,7 @@ usage: cli_recipes.py TOOL LIBRARY [--real-times]
 The page's times are checked against its own rules, and then shortened. --real-times runs the scheduled jobs with them unchanged.
 The hosts have the page's config file. A lower max_ttl_ms shortens their grace periods too, except with --real-times and in the
 cases that end with /defaults. Each case has its own servers, and all run at once.
-The cases that begin with printed_job run the guide's sample unchanged. The other daemon cases shorten its times.
+The cases that begin with printed_job run the guide's samples unchanged. The other daemon cases shorten its times.
 RL_TEST_CASE selects cases.
 """
 
@@ -77,6 +77,33 @@ int main(int argc, char **argv)
     return 0;
 }
 """
+LITE_SOURCE = """
+#include <redlatch_lite.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+static int do_some_work(void)
+{
+    puts("ran");
+    return 0;
+}
+int main(int argc, char **argv)
+{
+    rl_client *client;
+    rl_options options;
+    time_t due = atoll(getenv("DUE"));
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    rl_options_init(&options);
+    options.node_timeout_ms = 5000;
+    if (rl_client_new(argv[1], &options, &client, NULL))
+        return 2;
+    %s
+    rl_client_free(client);
+    return 0;
+}
+"""
+LATENESS_S = 60  # that the guide allows a host with lite
 
 # ---- The page ----
 
@@ -106,7 +133,7 @@ def shortened(script):
 
 def job_times():
     patterns = r"wait_ms = (\d+)", r"max_hold_ms = (\d+)", r"rl_release_after\(lock, (\d+)"
-    return [int(re.search(pattern, block("c", "nightly"))[1]) for pattern in patterns]
+    return [int(re.search(pattern, block("c", "rl_release_after"))[1]) for pattern in patterns]
 
 
 def times_follow_the_rules():
@@ -126,7 +153,7 @@ def times_follow_the_rules():
 
 def waiting_daemon():
     """With an argument, its job never ends. If that is "hang", it is stopped well after the waits."""
-    code = block("c", "nightly")
+    code = block("c", "rl_release_after")
     code = code.replace("max_hold_ms = ", f'max_hold_ms = hangs && !strcmp(argv[1], "hang") ? {WAIT_S + TTL_S}000 : ')
     if REAL_TIMES:
         return code
@@ -136,6 +163,11 @@ def waiting_daemon():
 def build_daemon(path, code):
     path.with_suffix(".c").write_text(DAEMON_SOURCE % code)
     output("cc", f"-I{ROOT}/include", f"{path}.c", LIBRARY, f"-Wl,-rpath,{LIBRARY.parent}", "-o", path)
+
+
+def build_lite_job(path):
+    path.with_suffix(".c").write_text(LITE_SOURCE % block("c", "time(NULL) < due"))
+    output("cc", f"-I{ROOT}/lite", f"{path}.c", ROOT / "lite/redlatch_lite.c", "-lhiredis", "-pthread", "-o", path)
 
 
 # ---- Hosts and faults ----
@@ -429,6 +461,17 @@ def printed_job_with_split_votes(hosts):
         hosts.due += PERIOD_S
 
 
+def printed_job_of_lite(hosts):
+    """Three hosts start together. A fourth is as late as the guide allows, when the job and its first lease have ended."""
+    head_start_s = PRINTED_TTL_S + 2
+    hosts.due = int(time.time()) + head_start_s - LATENESS_S
+    command = f"exec '{LITE_JOB}' '{hosts.servers.urls}'"
+    started = [hosts.start(command) for _ in range(3)]
+    time.sleep(head_start_s)
+    started.append(hosts.start(command))
+    expect_equal(sorted(map(result, started)), [(0, "")] * 3 + [(0, "ran\n")], "the results")
+
+
 def service(hosts):
     """In an overrun, the service keeps its place for longer than the ttl."""
     hosts.write_job("mailer", "until rm stop 2>/dev/null; do sleep 0.2; done")
@@ -496,7 +539,7 @@ def cases():
         pairs += [(advised_wait, "old_restart")]
         with_defaults += [(cron_every_minute, "old_restart"), (advised_timeout, "none")]
         with_defaults += [(daemon_that_waits_too_briefly, "old_restart"), (printed_job_with_split_votes, "none_of_three")]
-        for recipe in printed_job_with_a_late_host, printed_job_through_restarts:
+        for recipe in printed_job_with_a_late_host, printed_job_through_restarts, printed_job_of_lite:
             with_defaults += [(recipe, "none"), (recipe, "none_of_three")]
     for recipe in cron, cron_in_an_outage, cron_holds_beyond_max_ttl:
         pairs += [(recipe, "none"), (recipe, "none_of_three")]
@@ -511,11 +554,12 @@ def cases():
 
 def main():
     build_daemon(DAEMON, waiting_daemon())
-    build_daemon(PRINTED_JOB, block("c", "nightly"))
+    build_daemon(PRINTED_JOB, block("c", "rl_release_after"))
+    build_lite_job(LITE_JOB)
     return run_cases([Case(*each) for each in cases().items()], side_by_side=None)
 
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as directory:
-        DAEMON, PRINTED_JOB = Path(directory) / "daemon", Path(directory) / "printed_job"
+        DAEMON, PRINTED_JOB, LITE_JOB = (Path(directory, name) for name in ("daemon", "printed_job", "lite_job"))
         sys.exit(main())

@@ -102,12 +102,13 @@ run_c() {
     local given=${1%/*}/.${1##*/} flags
     [ -s "$given" ] || pkg-config --cflags --libs redlatch >"$given"
     echo '__attribute__((unused)) static _Bool do_some_work(void) { static int steps; return ++steps < 3; }' >"$work/context.h"
-    echo '__attribute__((unused)) static const long due = 1800000000;' >>"$work/context.h"
+    # Each block has a period of its own, which is long past, so that no job waits for another or for late hosts.
+    echo "__attribute__((unused)) static const long due = $((10#$(basename "$1" .c)));" >>"$work/context.h"
     if grep -q '^int main' "$1"; then
         cp "$1" "$work/example.c"
     else
         cat >"$work/example.c" <<END
-$(printf '#include <%s.h>\n' redlatch stdbool stdio stdlib string time)
+$(printf '#include <%s.h>\n' redlatch stdbool stdio stdlib string time unistd)
 $(grep '^#include' "$1")
 int main(void)
 {
