@@ -8,9 +8,11 @@
  * program checks only that nothing crashes or leaks, since its server does what no real one would. */
 #include "../unit/fake_port.h"
 #include "conn/node.h"
+#include "env/log.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <netinet/in.h>
 #include <stdarg.h>
 
 #define COUNT(array) (unsigned)(sizeof(array) / sizeof *(array))
@@ -376,6 +378,24 @@ static rl_stats_node_values counts;
 static struct rli_node node;
 static struct rli_node twin; /* This is a copy of the node at an earlier time, and plays another shard or its predecessor. */
 
+/* T8 forbids this one if a remote server has announced it. The port's other addresses are texts, which count as global. */
+static struct rli_address loopback(void)
+{
+    struct sockaddr_in socket_address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct rli_address address = {.size = sizeof socket_address};
+
+    memcpy(address.bytes, &socket_address, sizeof socket_address);
+    return address;
+}
+
+/* Plays the connect callback. Returns false if the node refuses its peer. */
+static bool dial(void)
+{
+    struct rli_address peer = one_in(4) ? loopback() : (struct rli_address){};
+
+    return rli_node_dialed(&node, &peer, fake.now);
+}
+
 static void resolve(void)
 {
     struct rli_address addresses[3];
@@ -402,7 +422,7 @@ static void do_as_wanted(void)
     note("connect to %s", (const char *)node.dialer.addresses[node.dialer.address].bytes);
     if (one_in(url.host[0] == '1' ? 30 : 4))
         rli_node_failed(&node, ECONNREFUSED, fake.now);
-    else
+    else if (!env.connector || dial())
         rli_node_connected(&node, fake.now);
 }
 
@@ -593,7 +613,10 @@ static void start_node(void)
     static const char named_id[] = "0000000000000000000000000000000000000001";
     static char mapped_host[] = "10.0.0.7";
     static const struct rli_url_host mapped = {.host = mapped_host, .port = 6379};
-    bool is_primary = !env.proxy && one_in(2);
+    static char seed_name[] = "redis.test";
+    static struct rli_url_host seed_host = {.host = seed_name, .port = 6379};
+    static const struct rli_url origin = {.hosts = &seed_host, .host_count = 1};
+    bool is_primary = !url.path && !env.proxy && one_in(2);
 
     memset(calls, 0, sizeof calls);
     pool = (struct rli_pool){};
@@ -611,6 +634,7 @@ static void start_node(void)
     node.assigned.keeps_locks = !one_in(12);
     node.named_id = one_in(8) ? named_id : one_in(2) ? "" : NULL;
     node.target = one_in(8) ? &mapped : NULL;
+    node.origin = one_in(2) ? &origin : NULL;
 }
 
 static void replace_node(void)
@@ -710,6 +734,7 @@ static void describe_node(void)
          rli_node_is_same_server(&node, &twin), rli_node_is_same_server(&twin, &node));
     note("settles in %" PRId64 ", hides for %" PRId64 ", lost at %" PRId64 ", elapsed %" PRId64, rli_node_settles_in(&node, now),
          rli_node_hides_holders_for(&node, now), rli_node_lost_at_ms(&node, now), rli_node_grace_elapsed(&node, now));
+    note("pause %" PRId64, rli_monitor_pause_left(&node.monitor, rli_monitor_usual_life(&node.monitor), now));
     note("hint %d, remark %d: %s", rli_monitor_grace_hint(&node.monitor), rli_monitor_grace_remark(&node.monitor) != NULL,
          rli_node_grace_text(&node, text, now));
     note("state %d, deadline %" PRId64 ", poll since %" PRId64 ", backs off until %" PRId64 ", reconnects at %" PRId64,
@@ -717,6 +742,26 @@ static void describe_node(void)
          rli_node_reconnect_at(&node));
     note("channel %s %d, losses %" PRIu64 ", steps %" PRIu64, channel ? channel : "none", rli_node_is_listening(&node),
          counts.losses, counts.clock_steps);
+}
+
+static void read_log(void)
+{
+    for (rl_log_record record; env.log && rli_log_take(&env, &record);)
+        note("log %u at %" PRId64 ": %s %" PRId64 " %d", record.kind, record.at_ns, record.name, record.remaining_ns, record.hint);
+}
+
+static void choose_rare_address(void)
+{
+    static char path[] = "/run/redis.sock", localhost[] = "localhost";
+    static struct rli_address pinned;
+
+    pinned = loopback();
+    if (one_in(3))
+        url.path = path;
+    else if (one_in(2))
+        url.pinned = &pinned;
+    else
+        url.host = localhost;
 }
 
 static void configure(uint64_t seed)
@@ -740,6 +785,12 @@ static void configure(uint64_t seed)
     env.ignores_evictions = one_in(5);
     env.proxy = one_in(10);
     env.queue = one_in(2);
+    env.connector = one_in(10) ? (struct rli_connector *)(void *)&env : NULL; /* Only the driver looks inside. */
+    url.shown = url.host;
+    if (one_in(8))
+        choose_rare_address();
+    if (one_in(2))
+        assert_true(rli_log_open(&env, 16, one_in(8) ? RL_LOG_NODE_UP : 0));
 }
 
 /* Returns false if memory was leaked. */
@@ -762,8 +813,10 @@ static bool run(uint64_t seed)
         if (one_in(3))
             fake.fail_at = 0;
         describe_node();
+        read_log();
     }
     rli_node_free(&node);
+    assert_true(rli_log_open(&env, 0, 0));
     printf("end of seed %" PRIu64 ": %016" PRIx64 "\n", seed, digest);
     return fake.live == 0;
 }
