@@ -68,6 +68,7 @@ unit_rows = {
     'held': {'about': 'locking'},
     'keep': {'about': 'renewal'},
     'poll': {'about': 'discovery'},
+    'request_types': {'about': 'locking'},
     'slow': {'about': 'connections'},
     'sync': {'about': 'locking'},
     'ticket': {'about': 'waiting'},

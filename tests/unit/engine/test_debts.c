@@ -32,7 +32,7 @@ static void owe_many(int count, rli_span due, rli_span free_in)
         owe("k", due, free_in);
 }
 
-/* As the engine does (votes.h): an error is trouble, and the release stays owed. */
+/* As the engine does (requests/release.c): an error is trouble, and the release stays owed. */
 static void owe_again(const struct rli_request *request, const struct rli_reply *reply)
 {
     if (reply->type != RLI_ERROR)
