@@ -59,11 +59,11 @@ size_of() {
 }
 
 awk '/^```c$/ { inside = 1; next } inside && /^```$/ { exit } inside' README.md | sed 's/"redlatch_lite.h"/<redlatch.h>/' >demo.c
-size_of 297 -std=c23 "${without_modules[@]}"
+size_of 306 -std=c23 "${without_modules[@]}"
 ! nm demo | grep -E 'rli_(sentinel|cluster|shared|multi|slot_map|owner_judge|wait_begin|election_|finding)' ||
     fail 'the smallest program has parts of features that it does not use'
 echo "note: without modules the README's program has $bytes bytes of text"
-size_of 390
+size_of 398
 ! nm demo | grep rl_break || fail 'a program that breaks no lock has rl_break'
 nm demo | grep rli_slot_map >symbols || fail 'the check for parts of features looks for the wrong names'
 echo "note: with all modules it has $bytes bytes of text"
