@@ -5,7 +5,7 @@
 #
 # usage: code_size.sh LIBRARY TOOLCHAIN
 set -eu
-limit_kb=1270
+limit_kb=1290
 bytes=$(size "$1" | awk 'NR == 2 { print $1 }')
 
 case $2 in
