@@ -111,9 +111,10 @@ static void on_done(int status, const rl_report *report, void *arg)
 
 static void note_lease(struct user *user)
 {
-    true_time before = client_present(); /* Reading the lease takes time. */
+    true_time before = client_present();                             /* Reading the lease takes time. */
+    int64_t left = rl_lock_remaining_ms(user->lock) * MS * 99 / 100; /* Its clock may be fast. */
 
-    user->holds_until = before + rl_lock_remaining_ms(user->lock) * MS * 99 / 100; /* Its clock may be fast. */
+    user->holds_until = left ? before + left : 0; /* A client that was held up is ahead of the others' time. */
 }
 
 static void on_acquired(int status, rl_lock *lock, const rl_report *report, void *arg)
@@ -222,9 +223,9 @@ static void on_page(int status, const rl_report *report, void *arg)
 static void on_inspected(int status, const rl_report *report, void *arg)
 {
     const struct user *user = arg;
+    bool knows_roles = user->began > last_demotion + 250 * MS; /* So long may pass before a client reads a role again (R13). */
 
-    /* The canary is read in front of an inspection, so an eviction between the two commands goes unnoticed. */
-    if (excludes && !nature.evicting && status == RL_OK && is_held(user, user->began, false))
+    if (excludes && knows_roles && status == RL_OK && is_held(user, user->began, false))
         violated("an inspection finds %s free while it is held", names[user->name]);
     on_done(status, report, arg);
 }
@@ -372,6 +373,15 @@ void queries_draw(void)
         nature.trust = RL_TRUST_ALL;
 }
 
+/* A check cannot be canceled, so freeing its client would never end. Only a world that has failed leaves one running. */
+static void abort_check(void *arg)
+{
+    struct rli_op *op = (struct rli_op *)((struct user *)arg)->op;
+
+    if (!op->finished)
+        rli_op_abort(op, rli_now());
+}
+
 void queries_run(void)
 {
     excludes = world_excludes();
@@ -388,4 +398,7 @@ void queries_run(void)
     for (const struct user *user = users; user < users + USERS; user++)
         if (user->call || user->lock)
             violated("a call has not ended: %s", user->call ? user->call : "release");
+    for (struct user *user = users; user < users + USERS; user++)
+        if (user->call && strcmp(user->call, "check") == 0)
+            client_run(user->client, abort_check, user);
 }
