@@ -202,7 +202,7 @@ static int64_t forecast(const rl_options *options, int status_of_check)
     ts_between(rl_report_grace_ms(report), left ? left - LONG : 0, left ? left + 1000 : 0);
     if (status == RL_OK)
         ts_equal(rl_release(lock), RL_OK);
-    (void)rl_inspect(client, "seat", 4, report);
+    ts_check(rl_inspect(client, "seat", 4, report) >= 0 || status_of_check, "%s", rl_last_error());
     ts_equal(rl_report_grace_ms(report), 0);
     rl_report_free(report);
     rl_client_free(client);
