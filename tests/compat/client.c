@@ -29,7 +29,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LONG_MS = 60000, LONGEST_MS = 600000, TIMEOUT_MS = 10000, SECTION_US = 500, REST_US = 3000 };
+enum { LONG_MS = 60000, LONGEST_MS = 600000, TIMEOUT_MS = 10000, SECTION_US = 500, REST_US = 3000, LONGEST_S = 300 };
 
 static long setting(const char *variable, long otherwise)
 {
@@ -119,6 +119,8 @@ static int contend(rl_client *client, const char *name, const char *path, long t
 {
     int journal = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600), rc = journal < 0 ? RL_E_INVALID : RL_OK;
 
+    if (setting("SIDE", 0)) /* Its check ends it sooner, unless that has been killed itself. */
+        alarm(LONGEST_S);
     for (rl_lock *lock; rc == RL_OK && turns > 0; turns--) {
         rc = setting("GIVE_UP_MS", -1) >= 0 ? acquire_impatiently(client, name, journal, &lock)
                                             : acquire(client, name, LONG_MS, &lock);

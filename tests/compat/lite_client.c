@@ -22,9 +22,10 @@ static long setting(const char *variable, long otherwise)
 
 static int keep_trying(rl_client *client, const char *name, int64_t ttl_ms)
 {
-    enum { SECTION_US = 500, REST_US = 3000 };
+    enum { SECTION_US = 500, REST_US = 3000, LONGEST_S = 300 };
     int status = RL_OK;
 
+    alarm(LONGEST_S); /* Its check ends it sooner, unless that has been killed itself. */
     while (status == RL_OK || status == RL_BUSY || status == RL_E_NO_QUORUM) {
         rl_lock *lock;
 
