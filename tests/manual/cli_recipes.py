@@ -166,7 +166,7 @@ def build_daemon(path, code):
 
 
 def build_lite_job(path):
-    path.with_suffix(".c").write_text(LITE_SOURCE % block("c", "time(NULL) < due"))
+    path.with_suffix(".c").write_text(LITE_SOURCE % block("c", "time(NULL) < "))
     output("cc", f"-I{ROOT}/lite", f"{path}.c", ROOT / "lite/redlatch_lite.c", "-lhiredis", "-pthread", "-o", path)
 
 
@@ -462,12 +462,10 @@ def printed_job_with_split_votes(hosts):
 
 
 def printed_job_of_lite(hosts):
-    """Three hosts start together. A fourth is as late as the guide allows, when the job and its first lease have ended."""
-    head_start_s = PRINTED_TTL_S + 2
-    hosts.due = int(time.time()) + head_start_s - LATENESS_S
+    """Three hosts start together, and a fourth is as late as the guide allows. `due` is long past, and only names the lock."""
     command = f"exec '{LITE_JOB}' '{hosts.servers.urls}'"
     started = [hosts.start(command) for _ in range(3)]
-    time.sleep(head_start_s)
+    time.sleep(LATENESS_S)
     started.append(hosts.start(command))
     expect_equal(sorted(map(result, started)), [(0, "")] * 3 + [(0, "ran\n")], "the results")
 

@@ -102,7 +102,7 @@ run_c() {
     local given=${1%/*}/.${1##*/} flags
     [ -s "$given" ] || pkg-config --cflags --libs redlatch >"$given"
     echo '__attribute__((unused)) static _Bool do_some_work(void) { static int steps; return ++steps < 3; }' >"$work/context.h"
-    # Each block has a period of its own, which is long past, so that no job waits for another or for late hosts.
+    # Each block has a period of its own, so that no job waits for another. Only cli_recipes.py lets lite's job stay for late hosts.
     echo "__attribute__((unused)) static const long due = $((10#$(basename "$1" .c)));" >>"$work/context.h"
     if grep -q '^int main' "$1"; then
         cp "$1" "$work/example.c"
@@ -118,7 +118,7 @@ int main(void)
         rl_report_new(&report))
         return 1;
     {
-$(sed '/^#include/d' "$1")
+$(sed '/^#include/d; s/until = time(NULL) + [0-9]*/until = 0/' "$1")
         puts(rl_strstatus(rc));
         return rc != RL_OK;
     }
