@@ -123,8 +123,9 @@ static void expect_first_try_beside(const ts_deployment *d, int silent)
         resolve_seed_name_to(ports);
         rl_client *client = strict_client(url_by_name(strchr(d->url, '?')), 2 * (int64_t)TIMEOUT_MS);
         int64_t began = ts_mono_ms();
-        ts_equal(rl_release(taken(client, "x", LONG)), RL_OK);
-        ts_took(ts_mono_ms() - began, 0, TIMEOUT_MS * 3 / 2 + ts_held_up_ms());
+        rl_lock *lock = taken(client, "x", LONG);
+        ts_took(ts_mono_ms() - began, 0, 2 * TIMEOUT_MS - 100); /* A call that waits out its whole timeout can still win. */
+        ts_equal(rl_release(lock), RL_OK);
         rl_client_free(client);
     }
 }
