@@ -7,8 +7,9 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
-enum { MAX_PORTS = 8 };
+enum { MAX_PORTS = 8, ANSWER_NS = 50000000 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static int seed_ports[MAX_PORTS + 1];
@@ -34,6 +35,8 @@ int getaddrinfo(const char *node, const char *service, const struct addrinfo *hi
     if (node == NULL || strcmp(node, SEED_NAME) != 0 || (hints != NULL && (hints->ai_flags & AI_NUMERICHOST) != 0)) {
         return real(node, service, hints, ret);
     }
+    /* As with a name server, the client is idle by the time of the answer, which has to wake it. */
+    nanosleep(&(struct timespec){.tv_nsec = ANSWER_NS}, nullptr);
     pthread_mutex_lock(&mutex);
     for (const int *port = seed_ports; *port != 0; port++) {
         char text[16];
