@@ -203,7 +203,6 @@ def attempt(mutation, sources, sandbox, seed_cache):
             cached = int(seed_cache.read_text()) if seed_cache.exists() else 0
             seed, message = search_seeds(program, [cached, mutation.seed])
             arguments, case, finder = (seed, 1), "", f"seed {seed}: {message}"
-            seed_cache.write_text(str(seed))
         else:
             case = failing_case(program, mutation.case)
             arguments, finder = (), f"{mutation.test}: {case}"
@@ -216,6 +215,8 @@ def attempt(mutation, sources, sandbox, seed_cache):
         if run_until_timely(program, *arguments, case=case)[0]:
             raise Failure(f"NOT FOUND: fails without the bug, too: {finder}")
         sandbox.passing.add(control)
+    if mutation.test == "sim":
+        seed_cache.write_text(str(seed))
     return finder
 
 
